@@ -1,6 +1,7 @@
 sim_world_sources = files(
   # Machines and their faults.
   'faults/stage.cc', 'world/answers.cc', 'world/disk.cc', 'world/disk_faults.cc', 'world/fault.cc', 'world/links.cc',
+  'world/client_paths.cc',
   'world/old_frames.cc', 'world/process_host.cc', 'world/transient.cc', 'world/world.cc', 'world/world_frames.cc',
   'world/world_limits.cc', 'world/world_starts.cc', 'world/world_members.cc', 'world/world_nodes.cc',
   'world/world_requests.cc',
@@ -72,7 +73,7 @@ sim_cold_sources = files(
   'check/meanings.cc', 'faults/by_name.cc', 'faults/disasters.cc', 'faults/links.cc', 'faults/nodes.cc',
   'faults/verbs/by_client.cc', 'faults/verbs/clients.cc', 'run/step_settings.cc',
   # These read, draw, shrink and write scenarios.
-  'scenario/call_fault_reader.cc', 'scenario/disaster_rules.cc', 'scenario/knobs.cc',
+  'scenario/call_fault_reader.cc', 'scenario/contributor_words.cc', 'scenario/disaster_rules.cc', 'scenario/knobs.cc',
   'scenario/parser.cc', 'scenario/random_reader.cc', 'scenario/reader.cc', 'scenario/rewriter.cc', 'scenario/rules.cc',
   'scenario/scenario.cc', 'scenario/scripted_calls.cc', 'scenario/serializer.cc', 'scenario/unused_keys.cc',
   'scenario/world_config.cc', 'scenario/random/hunt_episodes.cc', 'scenario/random/hunt_faults.cc',

@@ -46,8 +46,8 @@ std::vector<std::string> scenario_names() {
   return {names.begin(), names.end()};
 }
 
-// The user's own scenarios, then the lessons, then the incidents. The other bundled scenarios are
-// vesper's regression tests.
+// The user's own scenarios, then the lessons with split_vote, then the incidents. The other bundled
+// scenarios are vesper's regression tests.
 std::vector<std::string> featured_names() {
   const fs::path bundled = bundled_folder();
   std::vector<std::string> names;
@@ -56,7 +56,7 @@ std::vector<std::string> featured_names() {
       names.push_back(fs::path(file).stem());
   }
   const std::vector<std::string> all = scenario_names();
-  for (const char* const prefix : {"lesson_", "incident_"}) {
+  for (const char* const prefix : {"lesson_", "split_vote", "incident_"}) {
     for (const std::string& name : all) {
       if (name.starts_with(prefix) && !std::ranges::contains(names, name)) names.push_back(name);
     }

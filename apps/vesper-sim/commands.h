@@ -194,8 +194,12 @@ struct ListCommand {
 // scenarios that are neither lessons nor incidents.
 int list_command(const ListCommand& command);
 
+struct WordsCommand {
+  std::string name;  // of an action, a fault of a call or a violation; empty: lists the actions
+  bool all = false;  // the list includes the words for vesper's own tests
+};
 // Lists what the steps of scenarios can do; for one action, also its keys.
-int words_command(const std::string& action);
+int words_command(const WordsCommand& command);
 
 // Checks a client history, one JSON object per line, for linearizability.
 int check_command(const std::string& history_file);

@@ -188,15 +188,13 @@ void print_moments(const std::vector<RunMoment>& first, const std::vector<RunMom
 }
 
 int print_outcome(char side, const sim::RunResult& result) {
-  const sim::WorldCounts& counts = result.counts;
   const int status = !result.passed              ? kExitViolation
                      : has_untested_line(result) ? kExitUndecided
                                                  : kExitPassed;
   std::string verdict = status == kExitPassed ? "PASS" : "UNDECIDED: a line has tested nothing";
   if (!result.passed)
     verdict = fmt::format("FAIL violation={} at={}s", result.violation, seconds_text(result.at));
-  fmt::print("{}: {}, {} of {} operations succeeded, hash={:016x}\n", side, verdict,
-             counts.successes + counts.store_successes, counts.operations, result.hash);
+  fmt::print("{}: {}, hash={:016x}\n", side, verdict, result.hash);
   for (const std::string& line : {clients_line(result), skipped_line(result.skipped)}) {
     if (!line.empty()) fmt::print("   {}", line);
   }

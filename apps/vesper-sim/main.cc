@@ -546,13 +546,15 @@ void add_list(CLI::App& app, Work& work) {
 }
 
 void add_words(CLI::App& app, Work& work) {
-  auto action = std::make_shared<std::string>();
+  auto command = std::make_shared<WordsCommand>();
   CLI::App& words = *app.add_subcommand(
       "words", "Lists what a step of a scenario can do, or explains a violation");
-  words.add_option("NAME", *action,
+  words.add_option("NAME", command->name,
                    "An action or a fault of a call, to see an example; or the violation in a FAIL "
                    "line, to see what it means");
-  words.callback([action, &work] { work = [action] { return words_command(*action); }; });
+  words.add_flag("--all", command->all,
+                 "Also list the actions, keys and quantities for vesper's own tests");
+  words.callback([command, &work] { work = [command] { return words_command(*command); }; });
 }
 
 int run_main(int argc, char** argv) {

@@ -54,10 +54,11 @@ class TraceFile final : public sim::TraceSink {
 // The summary of a run; its trace has the details.
 void print_story(const sim::RunResult& result) {
   const sim::WorldCounts& counts = result.counts;
-  fmt::print("happened: {} of {} operations succeeded", counts.successes + counts.store_successes,
-             counts.operations);
+  const sim::ClientFigures clients = result.clients.value_or(sim::ClientFigures());
+  fmt::print("happened: {} of {} operations succeeded", clients.successes,
+             clients.successes + clients.failures);
   if (counts.store_refusals > 0)
-    fmt::print(", {} were rightly refused by the store", counts.store_refusals);
+    fmt::print(", {} more were rightly refused by the store", counts.store_refusals);
   if (counts.served > 0) fmt::print(", successful calls of the service {}", counts.served);
   for (const sim::Mark mark : sim::Mark::all_with(sim::mark_use::kSummary)) {
     if (result.marks[mark] == 0) continue;

@@ -6,6 +6,7 @@
 #include "core/base/text.h"
 #include "sim/check/meanings.h"
 #include "sim/faults/list.h"
+#include "sim/scenario/contributor_words.h"
 #include "sim/service/faults/call_fault_rows.h"
 
 namespace vesper::app {
@@ -59,18 +60,29 @@ std::vector<std::string> all_words() {
   return words;
 }
 
+void list_words(bool all) {
+  for (const sim::Action& action : sim::all_actions()) {
+    const sim::ActionWord& word = sim::word_of(action);
+    if (!all && sim::is_for_contributors(sim::kActionWords, word.name)) continue;
+    const bool is_named = std::holds_alternative<sim::actions::ByClient>(action);
+    fmt::print("{:<19}{}{}\n", word.name, is_named ? "a named client " : "", word.effect);
+  }
+  for (const auto& [section, words] : sim::contributor_words()) {
+    if (all && section != sim::kActionWords)
+      fmt::print("\n{} for vesper's own tests: {}\n", section, fmt::join(words, ", "));
+  }
+  fmt::print("\nvesper-sim words ACTION shows an example and all keys.\n");
+  fmt::print("vesper-sim words FAULT explains a fault of a call, such as lose_reply.\n");
+  fmt::print("vesper-sim words VIOLATION says what the violation in a FAIL line means.\n");
+  if (!all) fmt::print("vesper-sim words --all adds the words for vesper's own tests.\n");
+}
+
 }  // namespace
 
-int words_command(const std::string& name) {
+int words_command(const WordsCommand& command) {
+  const std::string& name = command.name;
   if (name.empty()) {
-    for (const sim::Action& action : sim::all_actions()) {
-      const sim::ActionWord& word = sim::word_of(action);
-      const bool is_named = std::holds_alternative<sim::actions::ByClient>(action);
-      fmt::print("{:<19}{}{}\n", word.name, is_named ? "a named client " : "", word.effect);
-    }
-    fmt::print("\nvesper-sim words ACTION shows an example and all keys.\n");
-    fmt::print("vesper-sim words FAULT explains a fault of a call, such as lose_reply.\n");
-    fmt::print("vesper-sim words VIOLATION says what the violation in a FAIL line means.\n");
+    list_words(command.all);
     return kExitPassed;
   }
   bool is_known = false;

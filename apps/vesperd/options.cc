@@ -53,9 +53,14 @@ CLI::Option* add_quantity(CLI::App& app, const char* name, std::int64_t usual,
       ->default_str(app::amount_text(usual, quantity.unit));
 }
 
-void add_ms(CLI::App& app, const char* name, std::int64_t usual, Duration& to, const char* what) {
+std::int64_t in_ms(Duration time) {
+  return time.nanoseconds() / 1'000'000;
+}
+
+// The default is the value that `to` has now.
+void add_ms(CLI::App& app, const char* name, Duration& to, const char* what) {
   const auto set = [&to](std::int64_t ms) { to = Duration::milliseconds(ms); };
-  add_quantity(app, name, usual, {app::kMilliseconds, 1, 3'600'000}, set, what);
+  add_quantity(app, name, in_ms(to), {app::kMilliseconds, 1, 3'600'000}, set, what);
 }
 
 void add_mib(CLI::App& app, const char* name, std::int64_t usual_bytes, std::uint64_t& to,
@@ -192,7 +197,7 @@ void add_store_options(CLI::App& app, node::StoreOptions& store) {
             "Compact old revisions when they take more memory than this, in MiB; off: only when "
             "memory is short");
   add_limit(
-      app, "--history-time", 600, {app::kSeconds, 0, 1'000'000'000},
+      app, "--history-time", in_ms(store.history_time) / 1000, {app::kSeconds, 0, 1'000'000'000},
       [&](std::int64_t seconds) { store.history_time = Duration::seconds(seconds); },
       "... or when they are older than this, in seconds; off: no limit. Suspended while a client "
       "compacts regularly");
@@ -204,24 +209,24 @@ void add_store_options(CLI::App& app, node::StoreOptions& store) {
                  "Maximum number of operations in a transaction")
       ->check(CLI::Range(std::size_t{1}, limits::kTransactionOperationsMax))
       ->capture_default_str();
-  add_ms(app, "--call-timeout", 7000, store.call_timeout,
+  add_ms(app, "--call-timeout", store.call_timeout,
          "A request of etcd's API or of /kv is answered within this time, in ms, including the "
          "wait for a leader. Streams, waiting locks and writes in a moving backlog take longer");
 }
 
 void add_timing_options(CLI::App& app, node::NodeConfig& node) {
-  add_ms(app, "--election-timeout-min", 300, node.raft.election_timeout_min,
+  add_ms(app, "--election-timeout-min", node.raft.election_timeout_min,
          "A follower that hears no leader starts an election after a random time: at least this, "
          "in ms");
-  add_ms(app, "--election-timeout-max", 600, node.raft.election_timeout_max,
+  add_ms(app, "--election-timeout-max", node.raft.election_timeout_max,
          "... and at most this, in ms. After split votes, the maximum grows to twice "
          "--election-timeout-min if that is more");
-  add_ms(app, "--heartbeat", 50, node.raft.heartbeat_interval,
+  add_ms(app, "--heartbeat", node.raft.heartbeat_interval,
          "Time between a leader's heartbeats, in ms");
-  add_ms(app, "--request-timeout", 800, node.request_timeout,
+  add_ms(app, "--request-timeout", node.request_timeout,
          "Any other request is answered within this time, in ms");
   add_quantity(
-      app, "--check-interval", 10'000, {app::kMilliseconds, 0, 86'400'000},
+      app, "--check-interval", in_ms(node.check_interval), {app::kMilliseconds, 0, 86'400'000},
       [&](std::int64_t ms) { node.check_interval = Duration::milliseconds(ms); },
       "Time between two comparisons of the states of all nodes, in ms; 0: never. A node stops if "
       "its state differs from that of a quorum");

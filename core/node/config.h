@@ -1,5 +1,5 @@
 // The options of a Node (node.h). vesperd fills them from its flags, and the simulator from a
-// scenario.
+// scenario. Both take their defaults from here; tests/sim/defaults_test.cc lists the exceptions.
 #pragma once
 
 #include <algorithm>
@@ -36,7 +36,7 @@ struct NodeConfig {
   // Must be equal on all nodes, and must never change.
   kv::SessionBounds sessions;
   // How often the nodes' states are compared (consistency.h); 0: never, and memory is not checked.
-  Duration check_interval;
+  Duration check_interval = Duration::seconds(10);
   // Pairs that one step of the memory check reads; not 0.
   std::size_t scrub_pairs = limits::kScrubPairs;
   // How often an empty node says Hello.

@@ -19,8 +19,8 @@ struct RaftConfig {
   // A follower campaigns if it hears no leader for a random time in [min, max). The range widens
   // while terms pass without a leader (Raft::reset_election_deadline).
   // Requires: heartbeat_interval < election_timeout_min < election_timeout_max.
-  Duration election_timeout_min = Duration::milliseconds(500);
-  Duration election_timeout_max = Duration::milliseconds(1000);
+  Duration election_timeout_min = Duration::milliseconds(300);
+  Duration election_timeout_max = Duration::milliseconds(600);
   Duration heartbeat_interval = Duration::milliseconds(50);
 
   // The leader answers reads by its lease, without a round of heartbeats. Safe only if no node's

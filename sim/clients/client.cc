@@ -197,12 +197,14 @@ bool Client::connect_to(Open& open, NodeId member) {
   std::shared_ptr<Connection>& connection = connections_[member];
   if (!connection || !connection->takes_calls()) {
     if (member.value() >= cluster_.servers.size() || !cluster_.server(member).is_listening() ||
-        !cluster_.faults.connects(cluster_.client_name(id_), member)) {
+        !cluster_.faults.connects(cluster_.client_name(id_), member) ||
+        !ClientPath{options_.region, member}.passes(cluster_.world)) {
       member_.reset();
       return false;
     }
     connection = cluster_.server(member).accept();
     connection->set_delay(options_.delay);
+    connection->set_region(options_.region);
   }
   open.connection = connection;
   return true;

@@ -27,6 +27,7 @@ struct ClientOptions {
   // How long after a call's deadline the client's own timer fires.
   Duration timer_lag;
   std::optional<DelaySpec> delay;  // the network delay of the client's connections, if not default
+  std::string region;              // see ClientPath
 };
 
 struct CallSettings {

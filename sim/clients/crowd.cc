@@ -19,6 +19,13 @@ constexpr std::int64_t kKilosecond = 1'000'000'000'000;  // ns
 constexpr std::uint64_t kGaps = 1;
 // So many clients share an address, and so their sessions have the same owner.
 constexpr std::uint32_t kClientsAtOneAddress = 3;
+// As in Go's HTTP client.
+constexpr std::uint64_t kRedirectsMax = 10;
+
+// The number for the draws of a request's way. Each redirect leads to new draws.
+std::uint64_t leg_of(const OpenOperation& operation) {
+  return operation.number | (operation.redirects << 48);
+}
 
 }  // namespace
 
@@ -62,11 +69,30 @@ RandomStream Crowd::draws(std::uint64_t drawn_for, std::uint64_t number, Concern
 
 Duration Crowd::way(const OpenOperation& operation, Way way) const {
   const Concern concern = way == Way::kThere ? Concern::kThere : Concern::kBack;
-  RandomStream stream = draws(operation.drawn_for, operation.number, concern);
+  RandomStream stream = draws(operation.drawn_for, leg_of(operation), concern);
   const ClientsSpec* const crowd = crowd_of(operation);
+  const ClientPath path = path_of(operation, way);
   const DelaySpec& own = crowd != nullptr && crowd->delay ? *crowd->delay : delay_;
-  const Duration delay = draw_delay(own, stream);
+  const Duration delay = draw_delay(path.region.empty() ? own : path.delay(world_), stream);
   return way == Way::kThere ? delay + operation.late : delay;
+}
+
+ClientPath Crowd::path_of(const OpenOperation& operation, Way way) const {
+  const ClientsSpec* const crowd = crowd_of(operation);
+  return {crowd == nullptr ? std::string_view() : crowd->region, operation.node, way == Way::kBack};
+}
+
+bool Crowd::passes(const OpenOperation& operation, Way way) const {
+  return path_of(operation, way).passes(world_);
+}
+
+// A step's own request asks just one node, and a session's put has its own attempts.
+std::optional<NodeId> Crowd::redirect_in(const OpenOperation& operation,
+                                         const node::Answer& answer) const {
+  if (crowd_of(operation) == nullptr || operation.once ||
+      operation.kind == OperationKind::kRegister || operation.redirects == kRedirectsMax)
+    return std::nullopt;
+  return leader_in(answer);
 }
 
 const ClientsSpec* Crowd::crowd_of(const OpenOperation& operation) const {
@@ -78,7 +104,7 @@ bool Crowd::is_lost(const OpenOperation& operation, Way way) const {
   const ClientsSpec* const crowd = crowd_of(operation);
   if (crowd == nullptr || !may_lose_) return false;
   const bool is_there = way == Way::kThere;
-  const std::uint64_t which = operation.number * 2 + (is_there ? 0 : 1);
+  const std::uint64_t which = leg_of(operation) * 2 + (is_there ? 0 : 1);
   RandomStream losses(random_, {Purpose::kClientLoss, operation.drawn_for, which});
   return happens(is_there ? crowd->lose_requests : crowd->lose_answers, losses);
 }
@@ -140,6 +166,9 @@ std::uint32_t Crowd::next_operation(std::uint32_t client_index) {
   if (operation.at_follower) {
     operation.node = NodeId(static_cast<std::uint32_t>(what.below(nodes_)));
   }
+  // No client knows the address of a spare that has never run.
+  if (!world_.has_begun(operation.node))
+    operation.node = NodeId(operation.node.value() % world_.config().nodes);
   // Seldom another user than root: the cluster's progress is judged by these operations.
   if (has_users_ && !(is_put && crowd.sessions) && what.below(8) == 0)
     operation.caller = draw_caller(what);

@@ -1,10 +1,10 @@
 // The clients of [[clients]]. A crowd is a group of clients that take turns at one rate. Those with
 // `calls`, `keepers`, `expiring` or `watchers` use the service (store_clients.h).
 // The others put and get directly at the nodes, which costs few events. Such a client has one
-// operation at a time. It learns the leader from redirects, and asks the next node after a failure.
-// With a session it retries a put as the same operation (session_client.h); without one it never
-// retries. Each random draw is keyed by client, operation and purpose, so that changing one crowd,
-// or the outcome of one operation, does not change other draws.
+// operation at a time. It follows redirects, remembers the leader, and asks the next node after a
+// failure. With a session it retries a put as the same operation (session_client.h); without one it
+// never retries. Each random draw is keyed by client, operation and purpose, so that changing one
+// crowd, or the outcome of one operation, does not change other draws.
 #pragma once
 
 #include <cstdint>
@@ -14,6 +14,7 @@
 
 #include "sim/clients/session_client.h"
 #include "sim/clients/store_clients.h"
+#include "sim/world/client_paths.h"
 #include "sim/world/world.h"
 
 namespace vesper::sim {
@@ -33,7 +34,8 @@ struct OpenOperation {
   // The key of its random draws: its client, and how many requests that client made before.
   std::uint64_t drawn_for = 0;
   std::uint64_t number = 0;
-  Duration late;  // extra delay on the way to the node
+  std::uint64_t redirects = 0;  // that it has followed
+  Duration late;                // extra delay on the way to the node
   bool is_open = false;
   std::uint64_t owner = 0;    // of the session that is registered
   bool at_follower = false;   // a get that any node may answer
@@ -94,6 +96,12 @@ class Crowd final : private DirectClients {
   enum class Way : std::uint8_t { kThere, kBack };
   Duration way(const OpenOperation& operation, Way way) const;
   bool is_lost(const OpenOperation& operation, Way way) const;
+  // Whether the network lets the request or its answer pass now.
+  bool passes(const OpenOperation& operation, Way way) const;
+  ClientPath path_of(const OpenOperation& operation, Way way) const;
+  // The node to which the client sends the same request after this answer, if it does.
+  std::optional<NodeId> redirect_in(const OpenOperation& operation,
+                                    const node::Answer& answer) const;
   // One operation by a client that makes no other.
   std::uint32_t single_operation(NodeId node, OperationKind kind, std::string_view key,
                                  std::string_view value);
@@ -151,6 +159,8 @@ class Crowd final : private DirectClients {
   // Whether this use of the slot is still in progress.
   bool is_open(std::uint32_t slot, std::uint64_t generation) const;
   void send_request(std::uint32_t slot, Duration timeout);
+  void send_to_node(std::uint32_t slot);
+  void follow_redirect(std::uint32_t slot, NodeId to);
   void send_retry(std::uint32_t slot);
   void send_second_try(std::uint32_t client);
   void on_request_arrive(std::uint32_t slot);

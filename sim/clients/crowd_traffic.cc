@@ -62,7 +62,8 @@ void Crowd::on_client_tick(const Event& event) {
   const ClientTurn turn = begin_turn(event.what, world_.now());
   tick_client_in(event.what);
   Client& client = clients_[event.what];
-  if (client.of_store ? client.of_store->is_busy() : client.is_waiting) return;
+  if (client.of_store ? client.of_store->is_busy() : client.is_waiting)
+    return observers_.tell<&WorldObserver::on_skipped_turn>(world_.now(), ClientId(event.what));
   observers_.tell<&WorldObserver::on_client_turn>(world_.now(), client.crowd, turn);
   if (client.of_store) {
     const std::uint64_t number = client.operations++;
@@ -126,16 +127,31 @@ bool Crowd::is_open(std::uint32_t slot, std::uint64_t generation) const {
 }
 
 void Crowd::send_request(std::uint32_t slot, Duration timeout) {
+  send_to_node(slot);
+  schedule(EventKind::kGiveUp, slot, timeout);
+}
+
+// The operation keeps its slot, and so its timeout.
+void Crowd::follow_redirect(std::uint32_t slot, NodeId to) {
+  OpenOperation& operation = operations_[slot];
+  operation.node = to;
+  ++operation.redirects;
+  ++counts_.redirects;
+  observers_.tell<&WorldObserver::on_redirect>(world_.now(), operation.id, to);
+  send_to_node(slot);
+}
+
+void Crowd::send_to_node(std::uint32_t slot) {
   if (is_lost(operations_[slot], Way::kThere)) {
     ++counts_.lost_requests;
   } else {
     schedule(EventKind::kRequestArrive, slot, way(operations_[slot], Way::kThere));
   }
-  schedule(EventKind::kGiveUp, slot, timeout);
 }
 
 void Crowd::on_request_arrive(std::uint32_t slot) {
   OpenOperation& operation = operations_[slot];
+  if (!passes(operation, Way::kThere)) return;  // its client waits until the timeout
   if (!world_.is_up(operation.node) || world_.has_stopped(operation.node)) {
     // No process listens: the connection is refused, so the request had no effect.
     operation.answer = node::Rejected();
@@ -171,8 +187,10 @@ void Crowd::send_answer(std::uint32_t slot) {
 
 void Crowd::on_answer_arrive(std::uint32_t slot) {
   const node::Answer answer = std::exchange(operations_[slot].answer, {});
+  if (!passes(operations_[slot], Way::kBack)) return;
   const SharedBytes* value = value_of(answer);
   world_.stir(number_of(answer) << 32 ^ hash64(value == nullptr ? ByteView() : value->view()));
+  if (const auto to = redirect_in(operations_[slot], answer)) return follow_redirect(slot, *to);
   end_request(slot, &answer);
 }
 
@@ -223,7 +241,8 @@ void Crowd::on_disconnect(NodeId node) {
     OpenOperation& operation = operations_[slot];
     if (!operation.is_open || !operation.is_at_node || operation.node != node) continue;
     operation.is_at_node = false;
-    schedule(EventKind::kGiveUp, slot, way(operation, Way::kBack));
+    if (passes(operation, Way::kBack))
+      schedule(EventKind::kGiveUp, slot, way(operation, Way::kBack));
   }
 }
 

@@ -20,8 +20,10 @@ class StoreProgram : public StoreClient {
       : spec_(spec),
         known_(known),
         world_(cluster.world),
-        client_(cluster, kFirstStoreClient + id.value(),
-                {.delay = spec.delay.value_or(world_.config().network.delay)}) {
+        client_(
+            cluster, kFirstStoreClient + id.value(),
+            {.delay = spec.delay.value_or(world_.config().network.delay), .region = spec.region}),
+        id_(id) {
     cluster.client_names[kFirstStoreClient + id.value()] = 'c' + std::to_string(id.value());
   }
 
@@ -47,8 +49,12 @@ class StoreProgram : public StoreClient {
   std::uint64_t call(service::Request request, Client::Then then = {},
                      std::optional<service::Authorization> token = {}) {
     ++counts_.operations;
-    if (!client_.cluster().server(member_).is_listening()) {
-      ++counts_.answered;  // the connection is refused
+    if (!client_.cluster().server(member_).is_listening() &&
+        ClientPath{spec_.region, member_}.passes(world_)) {
+      ++counts_.answered;
+      // No real client knows the address of a spare that has never run.
+      if (world_.has_begun(member_))
+        world_.audience().tell<&WorldObserver::on_refused_connection>(world_.now(), id_);
       return 0;
     }
     ++open_calls_;
@@ -100,6 +106,7 @@ class StoreProgram : public StoreClient {
     return true;
   }
 
+  const ClientId id_;
   int open_calls_ = 0;
   Instant waits_until_;
 };

@@ -78,6 +78,7 @@ class Translation {
     scenario_.cluster.election_timeout_max = kLongElectionTimeout + kShort;
     scenario_.cluster.heartbeat_interval = kLongHeartbeatInterval;
     scenario_.cluster.request_timeout = Duration::seconds(600);
+    scenario_.cluster.check_interval = Duration();  // the model has no such entries
     scenario_.cluster.append_entries_max = system_.bounds().append_entries_max;
     scenario_.network.delay = constant(kShort);
     scenario_.disk = {.sync = constant(kShort), .on_crash = CrashLoss::kLoseAll};

@@ -47,7 +47,7 @@ struct Partition : OnNodes {
 };
 
 struct Heal : NoKeys {
-  static constexpr ActionWord kWord{"heal", "ends every partition, cut and clog", ""};
+  static constexpr ActionWord kWord{"heal", "ends every partition, cut, clog and unplug", ""};
   static constexpr auto kTraits = ActionTraits::ending(Sends::kLater);
 
   bool run(Stage& stage) const;
@@ -94,6 +94,17 @@ struct Unclog : OnLinks {
   static constexpr auto kTraits = ActionTraits::ending(Sends::kLater);
 
   void strike(Stage& stage, NodeId a, NodeId b) const { stage.world.unclog(a, b); }
+};
+
+struct Unplug : OnNodes {
+  static constexpr ActionWord kWord{
+      "unplug", "a machine runs on, but neither other nodes nor clients hear anything from it",
+      "node = \"leader\""};
+  static constexpr auto kTraits =
+      ActionTraits::fault(Endangers::kTargets, InNemesis::kNever, Sends::kLater, EndedBy("heal"));
+
+  void strike(Stage& stage, NodeId node) const { stage.world.set_unplugged(node, true); }
+  void undo(Stage& stage, NodeId node) const { stage.world.set_unplugged(node, false); }
 };
 
 // Settings without a value stay as in the scenario file.

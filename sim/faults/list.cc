@@ -84,13 +84,16 @@ void plan_ending(const Each& action, Stage& stage, Nodes... nodes) {
   }
 }
 
-// The nodes at one end of some links. "rest" means all that the other end does not name singly.
+// The nodes at one end of some links. "rest" means all that the other end does not name singly, or
+// by their region.
 std::optional<std::vector<NodeId>> find_end(const Stage& stage, const std::vector<Selector>& end,
                                             const std::vector<Selector>& other) {
   auto found = stage.find_all(end);
   if (!found || std::ranges::count(end, Selector::Kind::kRest, &Selector::kind) == 0) return found;
   for (const NodeId node : stage.all()) {
-    const auto names_it = [&](const Selector& each) { return stage.find(each) == node; };
+    const auto names_it = [&](const Selector& each) {
+      return stage.find(each) == node || stage.is_in_region(node, each);
+    };
     if (std::ranges::none_of(other, names_it) && std::ranges::count(*found, node) == 0)
       found->push_back(node);
   }
@@ -101,7 +104,8 @@ std::optional<std::vector<NodeId>> find_end(const Stage& stage, const std::vecto
 std::vector<std::string> take_clients(const Stage& stage, std::vector<Selector>& end) {
   std::vector<std::string> clients;
   std::erase_if(end, [&](const Selector& each) {
-    const bool is_client = stage.clients && stage.clients->has(each.name) && !stage.find(each);
+    const bool is_client = stage.clients && stage.clients->has(each.name) && !stage.find(each) &&
+                           each.kind != Selector::Kind::kRegion;
     if (is_client) clients.push_back(each.name);
     return is_client;
   });
@@ -167,7 +171,7 @@ bool Calm::run(Stage& stage) const {
       const MachineId from = world.machine_id(a);
       const MachineId to = world.machine_id(b);
       world.set_link(a, b, before.config(from, to));
-      if (!before.passes(from, to) || before.is_clogged(from, to)) Cut().strike(stage, a, b);
+      if (!before.has_route(from, to) || before.is_clogged(from, to)) Cut().strike(stage, a, b);
     }
   }
   world.release_held();
@@ -176,6 +180,7 @@ bool Calm::run(Stage& stage) const {
   if (stage.clients != nullptr) stage.clients->resume_all();
   for (const NodeId node : stage.all()) {
     if (raft::has(kept, node)) {
+      world.set_unplugged(node, before.is_unplugged(world.machine_id(node)));
       // No machine works on for ever while its clock stands still.
       if (!world.is_clock_as_usual(node)) world.change_clock(node, {.stands_still = false});
       continue;

@@ -54,19 +54,20 @@ struct Note : OnNodes {
 // `vesper-sim words` lists the actions in this order, and `calm` ends the faults of a node in this
 // order. Add a new action before ByClient, so that existing runs stay as they are.
 struct Action final
-    : std::variant<
-          actions::Partition, actions::Cut, actions::Mend, actions::Heal, actions::Crash,
-          actions::Restart, actions::Pause, actions::Resume, actions::FailSync, actions::Link,
-          actions::Network, actions::Put, actions::Get, actions::Clients, actions::Hold,
-          actions::Drop, actions::Duplicate, actions::Delay, actions::Release, actions::Calm,
-          actions::Note, actions::Transfer, actions::Members, actions::Wipe, actions::Timeout,
-          actions::Damage, actions::Alter, actions::Clog, actions::Unclog, actions::Replay,
-          actions::Stray, actions::RaiseVersion, actions::Stop, actions::RollingRestart,
-          actions::Snapshot, actions::Restore, actions::ForceNewCluster, actions::CloneMachine,
-          actions::MoveMachine, actions::LoseVolume, actions::Impostor, actions::DiskStall,
-          actions::DiskError, actions::DiskMend, actions::Clock, actions::Slow, actions::Disk,
-          actions::DiskFull, actions::DiskRoom, actions::LateMount, actions::WrongDirectory,
-          actions::Init, actions::CopyVolume, actions::RollBack, actions::ByClient> {
+    : std::variant<actions::Partition, actions::Cut, actions::Mend, actions::Heal, actions::Crash,
+                   actions::Restart, actions::Pause, actions::Resume, actions::FailSync,
+                   actions::Link, actions::Network, actions::Put, actions::Get, actions::Clients,
+                   actions::Hold, actions::Drop, actions::Duplicate, actions::Delay,
+                   actions::Release, actions::Calm, actions::Note, actions::Transfer,
+                   actions::Members, actions::Wipe, actions::Timeout, actions::Damage,
+                   actions::Alter, actions::Clog, actions::Unclog, actions::Replay, actions::Stray,
+                   actions::RaiseVersion, actions::Stop, actions::RollingRestart, actions::Snapshot,
+                   actions::Restore, actions::ForceNewCluster, actions::CloneMachine,
+                   actions::MoveMachine, actions::LoseVolume, actions::Impostor, actions::DiskStall,
+                   actions::DiskError, actions::DiskMend, actions::Clock, actions::Slow,
+                   actions::Disk, actions::DiskFull, actions::DiskRoom, actions::LateMount,
+                   actions::WrongDirectory, actions::Init, actions::CopyVolume, actions::RollBack,
+                   actions::Unplug, actions::ByClient> {
   Action() = default;
   VESPER_LARGE_VARIANT(Action);
 };

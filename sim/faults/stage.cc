@@ -37,6 +37,11 @@ bool Stage::is_follower(NodeId node) const {
   return world.is_up(node) && node != world.leader() && world.members().find(node) != nullptr;
 }
 
+bool Stage::is_in_region(NodeId node, const Selector& selector) const {
+  return selector.kind == Selector::Kind::kRegion &&
+         world.config().region_of(world.machine_id(node)) == selector.name;
+}
+
 std::optional<std::vector<NodeId>> Stage::find_all(const std::vector<Selector>& selectors) const {
   std::vector<NodeId> found;
   for (const Selector& selector : selectors) {
@@ -48,7 +53,7 @@ std::optional<std::vector<NodeId>> Stage::find_all(const std::vector<Selector>& 
     }
     for (const NodeId node : all()) {
       const bool up = world.is_up(node);
-      const bool takes = selector.kind == Selector::Kind::kAll ||
+      const bool takes = selector.kind == Selector::Kind::kAll || is_in_region(node, selector) ||
                          (selector.kind == Selector::Kind::kUp && up) ||
                          (selector.kind == Selector::Kind::kDown && !up) ||
                          (selector.kind == Selector::Kind::kFollowers && is_follower(node));

@@ -83,6 +83,8 @@ struct Stage {
   std::vector<NodeId> all() const;
   // Whether the node is a member that is up and does not lead.
   bool is_follower(NodeId node) const;
+  // False also if the selector names no region.
+  bool is_in_region(NodeId node, const Selector& selector) const;
   std::optional<NodeId> find(const Selector& selector) const { return find(selector, round); }
   std::optional<NodeId> find(const Selector& selector, std::uint64_t in_round) const;
   // nullopt: a selector for a single node finds none.

@@ -51,6 +51,7 @@ std::string format_selector(const Selector& selector) {
     case Selector::Kind::kIn:
       return fmt::format("in[{}]", kTransientNames[selector.number]);
     case Selector::Kind::kName:
+    case Selector::Kind::kRegion:
       return selector.name;
     default:
       break;

@@ -25,10 +25,11 @@ struct Selector {
     kRest,       // "rest": every node that the step does not name otherwise
     kName,       // a name that an earlier step gave with `as`
     kIn,         // "in[snapshot]": the first node in this transient state
+    kRegion,     // the name of a region: those of "all" that are in it
   };
   Kind kind = Kind::kAll;
   std::uint32_t number = 0;  // kNode, kFollower; kIn: a Transient
-  std::string name;          // kName
+  std::string name;          // kName, kRegion
   bool operator==(const Selector&) const = default;
 
   bool is_one() const {

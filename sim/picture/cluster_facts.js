@@ -168,9 +168,9 @@ function membersOfLeaders(run) {
 
 // The running nodes that exchange messages with a majority of the voters. Stalled disks and lossy links do not count.
 function nodesWithQuorum(run, m, members) {
-  const states = statesAt(run, m), {groups, cut, clogged} = run.networkAt(m), broken = new Set([...cut, ...clogged]);
+  const states = statesAt(run, m), {groups, cut, clogged, unplugged} = run.networkAt(m), broken = new Set([...cut, ...clogged]);
   const reaches = (a, b) => isRunning(states[b]) && (a === b || !broken.has(linkName(a, b)) && !broken.has(linkName(b, a)) &&
-      (!groups.length || groups.some(group => group.includes(a) && group.includes(b))));
+      !unplugged.includes(a) && !unplugged.includes(b) && (!groups.length || groups.some(group => group.includes(a) && group.includes(b))));
   return nodesWhere(states, isRunning).filter(node => isMajority(nodesWhere(states, (_, other) => reaches(node, other)), members));
 }
 

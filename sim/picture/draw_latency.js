@@ -1,5 +1,5 @@
 // Plots the clients' latency, successes and outages, and gives the figures of the time under the pointer.
-/* global run, measured, pxAtTime, counted, clockText, setFont, withUnit, latenciesText, outageText */
+/* global run, measured, pxAtTime, clockText, setFont, withUnit, latenciesText, outageText */
 /* eslint no-unused-vars: ["error", {"varsIgnorePattern": "^(latencyHeight|drawLatency|latencyTip)$"}] */
 
 const LATENCY_ROW = 78, LATENCY_LEGEND = 25;  // pixels
@@ -74,9 +74,7 @@ function latencyTip(x, y) {
   if (y < latencyRow.top || y >= latencyRow.top + latencyHeight() || x < measured.left) return undefined;
   const isAt = ({from, to}) => pxAtTime(from) <= x && x <= pxAtTime(to);
   const outage = run.story.outages.find(isAt), slice = run.story.slices.find(isAt);
-  const timeouts = slice ? slice.measured - slice.successes : 0;
   return [outage && `Outage from ${clockText(outage.from)}: ${outageText(run, outage)}`,
-          slice && `${clockText(slice.from)} to ${clockText(slice.to)}: ${slice.successes.toLocaleString("en")} succeeded` +
-              (timeouts ? `, ${counted(timeouts, "timeout")}` : ""),
+          slice && `${clockText(slice.from)} to ${clockText(slice.to)}: ${slice.successes.toLocaleString("en")} succeeded`,
           slice?.measured && `Latency: ${latenciesText(slice)}`].filter(Boolean).join("\n");
 }

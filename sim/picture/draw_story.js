@@ -56,8 +56,9 @@ function drawMoments(c) {
 // The spans in which the network is broken in one way: {from, to, network, text, isHealed}.
 function outagesOf(run) {
   const pairs = names => linksText(names.map(name => name.match(/\d+/g).map(Number)));
-  const textOf = ({groups, cut, clogged}) => [groups.length && "partition " + groups.map(namesOf).join(" | "),
-    cut.length && "cut " + pairs(cut), clogged.length && "clogged " + pairs(clogged)].filter(Boolean).join("; ");
+  const textOf = ({groups, cut, clogged, unplugged}) => [groups.length && "partition " + groups.map(namesOf).join(" | "),
+    cut.length && "cut " + pairs(cut), clogged.length && "clogged " + pairs(clogged),
+    unplugged.length && "unplugged " + namesOf(unplugged)].filter(Boolean).join("; ");
   const networks = run.networks.filter((each, i) => each.m !== run.networks[i + 1]?.m), texts = networks.map(textOf);
   return networks.map((network, i) => ({from: network.m, to: networks[i + 1]?.m ?? run.lastMoment, network, text: texts[i],
                                         isHealed: texts[i + 1] === ""})).filter(each => each.text);

@@ -88,6 +88,7 @@ class OperationLog : public WorldObserver {
 
   void on_invoke(Instant at, const Operation& operation) override;
   void on_retry(Instant at, OperationId id, NodeId node) override;
+  void on_redirect(Instant at, OperationId id, NodeId node) override { on_retry(at, id, node); }
   void on_answer(Instant at, OperationId id, const node::Answer& answer) override;
   void on_give_up(Instant at, OperationId id) override;
   void on_call_step(Instant at, const CallStep& step) override;

@@ -171,10 +171,17 @@ void Picture::add_groups(const std::vector<std::vector<NodeId>>& groups) {
 
 // Also before the picture begins, because a link stays cut.
 void Picture::add_links(Instant at, const Fault& fault) {
+  using enum ProcessFault::Kind;
   const auto* network = std::get_if<NetworkFault>(&fault);
+  const auto* process = std::get_if<ProcessFault>(&fault);
   if (const auto* link = std::get_if<LinkFault>(&fault)) {
     add_moment(event_ + 1, at);
     begin_record(Kind::kLink, link->from, link->to, static_cast<std::uint64_t>(link->kind));
+  } else if (process != nullptr && (process->kind == kUnplugged || process->kind == kPluggedIn)) {
+    const auto kind =
+        process->kind == kUnplugged ? LinkFault::Kind::kCut : LinkFault::Kind::kMended;
+    add_moment(event_ + 1, at);
+    begin_record(Kind::kLink, process->node, process->node, static_cast<std::uint64_t>(kind));
   } else if (const auto* partition = std::get_if<Partition>(&fault)) {
     add_moment(event_ + 1, at);
     begin_record(Kind::kGroups);

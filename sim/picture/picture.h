@@ -94,7 +94,7 @@ class Picture final : public OperationLog {
     kFault,   // text, nodes...
     kNote,    // node, text
     kVoters,  // node, and an array for each raft::Standing: the members as it knows them
-    kLink,    // from, to, LinkFault::Kind
+    kLink,    // from, to, LinkFault::Kind; with equal ends, the machine's own cable
     kGroups,  // an array of nodes for each part of the network; none: all links are healed
     // The next five come last. A stamp is an event and its microseconds; 0, 0: none.
     kOperation,  // client, node + 1, text, Topic, subject, value, two stamps, Outcome, answer,

@@ -56,7 +56,7 @@ class Run {
     this.entryTexts = new Map();
     this.lines = [];  // what happened, in order: {m, node, text}
     this.states = Array.from({length: data.nodes}, () => [{m: -1, begun: false, up: false, paused: false, stopped: false, ...EMPTY}]);
-    this.networks = [{m: -1, groups: [], cut: [], clogged: []}];
+    this.networks = [{m: -1, groups: [], cut: [], clogged: [], unplugged: []}];
     const readers = [this.event, this.frame, this.fate, this.state, this.log, this.disk, this.entry, this.life,
                      this.fault, this.note, this.voters, this.link, this.groups,
                      this.operation, this.progress, this.witness, this.storeChange, this.lifetime, this.busy, this.space, this.hit,
@@ -192,9 +192,10 @@ class Run {
     this.change(node, {voters, members: {voters, learners, joint}});
   }
   link([, from, to, kind]) {
-    const [list, begins] = [["cut", true], ["cut", false], ["clogged", true], ["clogged", false]][kind] ?? [];
+    const lost = from === to ? "unplugged" : "cut", name = from === to ? from : linkName(from, to);
+    const [list, begins] = [[lost, true], [lost, false], ["clogged", true], ["clogged", false]][kind] ?? [];
     if (!list) return;
-    const before = this.networks.at(-1), name = linkName(from, to), others = before[list].filter(each => each !== name);
+    const before = this.networks.at(-1), others = before[list].filter(each => each !== name);
     this.networks.push({...before, m: this.m, [list]: begins ? [...others, name] : others});
   }
   groups([, ...groups]) {

@@ -12,7 +12,8 @@ const sentence = text => text.replace(/^(?!n\d)./, first => first.toUpperCase())
 const NODE_VERBS = new Map([
   ["crash", ["crashes", "crash"]], ["restart", ["restarts", "restart"]], ["start", ["starts", "start"]],
   ["pause", ["is paused", "are paused"]], ["resume", ["resumes", "resume"]], ["stop", ["shuts down", "shut down"]],
-  ["wipe", ["loses its disk", "lose their disks"]], ["timeout of", ["times out", "time out"]]]);
+  ["wipe", ["loses its disk", "lose their disks"]], ["timeout of", ["times out", "time out"]],
+  ["unplug", ["is unplugged from the network", "are unplugged from the network"]]]);
 const LINK_VERBS = new Map([["cut", "Links are cut"], ["mend", "Links work again"], ["clog", "Links hold messages back"],
                             ["unclog", "Links release their messages"], ["link", "The quality of links changes"]]);
 const FAULT_SENTENCES = [
@@ -20,7 +21,7 @@ const FAULT_SENTENCES = [
   [/^heal$/, "The network heals."], [/^network$/, "The quality of all links changes."],
   [/^members (.*)/, "An operator asks for the voters $1."], [/^disk of (n\d+)$/, "The disk of $1 changes its speed."],
   [/^transfer from (n\d+)(.*)/, "An operator asks $1 to hand over its leadership$2."], [/^release$/, "Messages that were held go on."],
-  [/^slow down (.*)/, "The reaction time of $1 changes."],
+  [/^plug (n\d+) in$/, "$1 is plugged in again."], [/^slow down (.*)/, "The reaction time of $1 changes."],
   [/^clock of (n\d+ .*)/, "The clock of $1."],
   [/^stall the disk of (.*)/, "The disk of $1 stalls."], [/^mend the disk of (.*)/, "The disk of $1 works again."],
   [/^damage (\S+) at \d+ of (.*)/, "The disk of $2 damages the file $1."]];
@@ -31,7 +32,7 @@ function linksText(pairs) {
   return pairs.filter(([a, b]) => a < b || !has(b, a)).map(([a, b]) => `n${a}${has(b, a) ? "↔" : "→"}n${b}`).sort().join(", ");
 }
 
-const isRepair = fault => /^(restart|resume|mend|unclog|heal|release|end the partition)\b/.test(fault.text);
+const isRepair = fault => /^(restart|resume|mend|unclog|plug|heal|release|end the partition)\b/.test(fault.text);
 
 // A few words for faults that happen at once, such as "crash n1, cut n0↔n2".
 function faultsInBrief(faults) {
@@ -61,7 +62,7 @@ function faultsText(run, faults) {
         if (!NODE_VERBS.has(verb)) return sameFaultsText(same);
         const names = same.map(({m, nodes: [node]}) => nameWithOffice(node, run.stateAt(node, m - 1)));
         return `${listed(names)} ${NODE_VERBS.get(verb)[names.length > 1 ? 1 : 0]}.`;
-      }).join(" ") + (faults.some(fault => /^(partition|cut|clog) n\d/.test(fault.text)) ? leaderReachText(run, faults.at(-1).m) : "");
+      }).join(" ") + (faults.some(fault => /^(partition|cut|clog|unplug) n\d/.test(fault.text)) ? leaderReachText(run, faults.at(-1).m) : "");
 }
 
 // Steps that ask one node at the same time make their requests in the order of the steps.

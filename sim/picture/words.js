@@ -27,9 +27,10 @@ function tellNodes() {
       ${more && `<tr><td><td colspan="7" class="bad">${more}`}`;
   });
   $("nodes").innerHTML = "<tr><th><th>role<th>term<th>vote<th>commit<th>applied<th>last<th>disk" + rows.join("");
-  const {groups, cut, clogged} = run.networkAt(cursor);
+  const {groups, cut, clogged, unplugged} = run.networkAt(cursor);
   $("links").textContent = [groups.length && "partition: " + groups.map(namesOf).join(" | "), cut.length && "cut: " + cut.join(", "),
-                            clogged.length && "clogged: " + clogged.join(", ")].filter(Boolean).join("; ");
+                            clogged.length && "clogged: " + clogged.join(", "),
+                            unplugged.length && "unplugged: " + namesOf(unplugged)].filter(Boolean).join("; ");
 }
 // The term of an entry that the node has. A node that is down has what was durable.
 const heldTerm = (state, index) => index > state.base && (state.up || index <= state.saved) ? run.termAt(state, index) : 0;

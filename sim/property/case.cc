@@ -364,6 +364,9 @@ sim::Scenario scenario_of(const Cluster& cluster) {
   scenario.duration = Duration::seconds(365 * 24 * 3600);  // the driver ends the run
   scenario.service.emplace();
   scenario.cluster.preformed = true;
+  // A node gives a call up before the client does, so that programs also meet its timeout error.
+  scenario.cluster.call_timeout = scenario.cluster.request_timeout;
+  scenario.cluster.check_interval = Duration();  // it would only make long waits costly
   scenario.cluster.nodes = static_cast<std::uint64_t>(cluster.nodes);
   if (cluster.snapshot_entries > 0) {
     scenario.cluster.snapshot_entries = static_cast<std::uint64_t>(cluster.snapshot_entries);

@@ -17,15 +17,16 @@ struct Outage {
 
 struct ClientFigures {
   std::uint64_t successes = 0;
-  // The latencies of the successes.
+  // Of the `measured` latencies.
   Duration p50;
   Duration p99;
   Duration max;
   Outage longest_outage;
   std::uint64_t failures = 0;  // operations that have ended without a success
+  std::uint64_t measured = 0;  // latencies: of successes, of failures and of skipped turns
 };
 
-// The successes of one span of time, for a plot.
+// The operations of one span of time, for a plot.
 struct TimeSlice {
   Instant from;
   Instant to;
@@ -33,7 +34,7 @@ struct TimeSlice {
   Duration p50;
   Duration max;
   Duration p99;
-  std::uint64_t measured = 0;  // operations with a latency
+  std::uint64_t measured = 0;  // latencies
 };
 
 }  // namespace vesper::sim

@@ -368,11 +368,16 @@ bool Run::is_broken() {
   if (service_.violation()) fail(*service_.violation());
   check_answers();
   check_numeric_keys();
-  if (stop_ && result_.played_until) check_stop_point();
+  if (stop_ && result_.played_until && !std::holds_alternative<Instant>(*stop_)) check_stop_point();
   return failed();
 }
 
 bool Run::take_event() {
+  // A probe makes its requests between events, so only now is the time of the next event known.
+  if (stop_ && result_.played_until && std::holds_alternative<Instant>(*stop_)) {
+    check_stop_point();
+    if (failed()) return false;
+  }
   world_.step();
   service_.disarm_alarms();
   return !is_broken();

@@ -493,6 +493,10 @@ void Trace::on_retry(Instant at, OperationId id, NodeId node) {
   line(at, fmt::format("operation {}", id.value()), fmt::format("asks {} again", name_of(node)));
 }
 
+void Trace::on_redirect(Instant at, OperationId id, NodeId node) {
+  line(at, fmt::format("operation {}", id.value()), "follows a redirect to " + name_of(node));
+}
+
 void Trace::on_register(Instant at, ClientId client, NodeId node) {
   line(at, fmt::format("c{}", client.value()), fmt::format("asks {}: register", name_of(node)));
 }

@@ -45,6 +45,7 @@ class Trace : public WorldObserver {
   void on_corrupted(Instant at, NodeId from, NodeId to, ByteView frame, bool left_trace) override;
   void on_invoke(Instant at, const Operation& operation) override;
   void on_retry(Instant at, OperationId id, NodeId node) override;
+  void on_redirect(Instant at, OperationId id, NodeId node) override;
   void on_register(Instant at, ClientId client, NodeId node) override;
   void on_answer(Instant at, OperationId id, const node::Answer& answer) override;
   void on_give_up(Instant at, OperationId id) override;

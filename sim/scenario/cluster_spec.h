@@ -11,18 +11,21 @@
 
 namespace vesper::sim {
 
+// The options of a node that nobody has changed, which are those of vesperd.
+const node::NodeConfig& usual_node();
+
 // The keys of [cluster] that configure the store. Most of them set a field of node::StoreOptions.
 struct StoreSpec {
   Range<std::uint64_t> bytes_max = limits::kStoreMemory;
   Range<std::uint64_t> history_bytes_max = limits::kHistoryMemory;
-  Range<Duration> history_time = node::StoreOptions().history_time;
+  Range<Duration> history_time = usual_node().store.history_time;
   Range<std::uint64_t> slice_keys = limits::kSliceKeys;
   Range<Duration> slice_pause = Duration::milliseconds(1);
   Range<std::uint64_t> memory_limit = 0;
   Range<std::uint64_t> memory_step = 0;
   Range<std::uint64_t> memory_swing = 0;
   Range<std::uint64_t> history_revisions = 0;
-  Range<Duration> revision_count_interval = node::StoreOptions().revision_count_interval;
+  Range<Duration> revision_count_interval = usual_node().store.revision_count_interval;
   Range<Duration> progress_interval;
   Range<Duration> lease_checkpoint_interval;
   Range<std::uint64_t> quota = 0;
@@ -42,26 +45,28 @@ struct ClusterSpec {
   Range<std::uint64_t> nodes = 5;
   // Machines that may join later; their ids follow those of the nodes.
   Range<std::uint64_t> spares = 0;
-  Range<Duration> election_timeout_min = Duration::milliseconds(500);
-  Range<Duration> election_timeout_max = Duration::milliseconds(1000);
-  Range<Duration> heartbeat_interval = Duration::milliseconds(50);
-  Range<Duration> request_timeout = Duration::milliseconds(800);
-  Range<Duration> call_timeout;
-  Range<std::uint64_t> append_entries_max = 1024;
-  Range<std::uint64_t> append_bytes_max = 1024 * 1024;
-  Range<std::uint64_t> inflight_appends_max = 64;
-  Range<std::uint64_t> uncommitted_bytes_max = 32 * 1024 * 1024;
+  std::vector<std::string> regions;
+  Range<Duration> election_timeout_min = usual_node().raft.election_timeout_min;
+  Range<Duration> election_timeout_max = usual_node().raft.election_timeout_max;
+  Range<Duration> heartbeat_interval = usual_node().raft.heartbeat_interval;
+  Range<Duration> request_timeout = usual_node().request_timeout;
+  Range<Duration> call_timeout = usual_node().store.call_timeout;
+  Range<std::uint64_t> append_entries_max = limits::kAppendEntries;
+  Range<std::uint64_t> append_bytes_max = limits::kAppendBytes;
+  Range<std::uint64_t> inflight_appends_max = limits::kInflightAppends;
+  Range<std::uint64_t> uncommitted_bytes_max = limits::kUncommittedBytes;
   Range<std::uint64_t> segment_bytes = 1024 * 1024;
   Range<std::uint64_t> sessions_max = limits::kSessions;
   Range<std::uint64_t> session_numbers_max = limits::kSessionNumbers;
-  Range<std::uint64_t> snapshot_entries = 500'000;
-  Range<std::uint64_t> snapshot_bytes = 64 * 1024 * 1024;
-  Range<std::uint64_t> trailing_entries = 20'000;
-  Range<std::uint64_t> snapshot_chunk_bytes = 256 * 1024;
+  Range<std::uint64_t> snapshot_entries = limits::kSnapshotEntriesDue;
+  Range<std::uint64_t> snapshot_bytes = limits::kSnapshotBytesDue;
+  Range<std::uint64_t> trailing_entries = limits::kTrailingEntries;
+  Range<std::uint64_t> snapshot_chunk_bytes = limits::kSnapshotChunkBytes;
   Range<Duration> turn_delay_max;
-  bool lease_reads = false;
-  Range<std::uint64_t> lease_drift_ppm = 10'000;
-  Range<Duration> check_interval;
+  bool lease_reads = usual_node().raft.lease_reads;
+  Range<std::uint64_t> lease_drift_ppm =
+      static_cast<std::uint64_t>(usual_node().raft.lease_drift_ppm);
+  Range<Duration> check_interval = usual_node().check_interval;
   Range<std::uint64_t> scrub_pairs = limits::kScrubPairs;
   StoreSpec store;
   bool preformed = false;
@@ -78,7 +83,7 @@ struct ClusterSpec {
   bool fstab = false;
   bool init = false;
   Range<Duration> join_timeout = Duration::seconds(60);
-  Range<std::uint64_t> listen_intervals = 7;
+  Range<std::uint64_t> listen_intervals = static_cast<std::uint64_t>(usual_node().listen_intervals);
   Range<std::uint64_t> log_cache_bytes = limits::kLogCacheBytes;
   // One value for each entry of all_knobs(). 0 keeps the production size or wait.
   std::vector<Range<std::uint64_t>> knobs = std::vector<Range<std::uint64_t>>(all_knobs().size());
@@ -206,6 +211,8 @@ WorldConfig visit_cluster_keys(auto& cluster, auto visit) {
   visit({"nodes", "initial members", Numbers{1, limits::kNodes}}, cluster.nodes, world.nodes);
   visit({"spares", "further machines that may join later", Numbers{0, limits::kNodes}},
         cluster.spares, world.spares);
+  visit({"regions", "[their names](../simulate/what-if.md#regions); machines take them in turn"},
+        cluster.regions, world.regions);
   visit_node_keys(cluster, world, visit);
   visit_store_keys(cluster.store, world, visit);
   visit({"preformed", "skips the bootstrap, which needs all nodes"}, cluster.preformed,

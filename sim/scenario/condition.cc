@@ -9,6 +9,7 @@
 
 #include "core/base/text.h"
 #include "core/node/api/environment.h"
+#include "sim/scenario/contributor_words.h"
 #include "sim/scenario/text.h"
 
 namespace vesper::sim {
@@ -292,7 +293,7 @@ class ConditionParser {
     if (!take(".")) return {.kind = Value::Kind::kNode, .node = node};
     const Field* const field = find_field(token_);
     if (field == nullptr) {
-      fail(fmt::format("a field ({})", field_names()));
+      fail(fmt::format("a field ({})", list_for_users(kQuantityWords, field_names())));
       return {};
     }
     advance();

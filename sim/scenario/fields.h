@@ -91,7 +91,8 @@ void visit_fields(Visitor& visitor, ClientsSpec& clients) {
   visitor.field(KeyWord{"value_bytes", "smallest value; with `calls`, the largest"},
                 clients.value_bytes);
   visitor.field(KeyWord{"timeout", "how long a client waits"}, clients.timeout);
-  visitor.field(KeyWord{"stray", "a request goes to a random node"}, clients.stray);
+  visitor.field(KeyWord{"stray", "an operation begins at a random node, not the last leader"},
+                clients.stray);
   visitor.field(KeyWord{"calls", "they send all operations of the store to any node"},
                 clients.calls);
   visitor.field(KeyWord{"keepers", "they renew the leases of another group with `calls`"},
@@ -108,6 +109,8 @@ void visit_fields(Visitor& visitor, ClientsSpec& clients) {
   visitor.field(KeyWord{"lose_requests", "a request is lost"}, clients.lose_requests);
   visitor.field(KeyWord{"lose_answers", "an answer is lost"}, clients.lose_answers);
   visitor.field(KeyWord{"delay", "latency to the nodes; default: as `[network]`"}, clients.delay);
+  visitor.field(KeyWord{"region", "they share [its links](../simulate/what-if.md#regions)"},
+                clients.region);
   visitor.field(KeyWord{"only", "the only operations that they make"}, clients.only);
 }
 

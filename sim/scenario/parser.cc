@@ -10,6 +10,7 @@
 #include "sim/check/skipped.h"
 #include "sim/scenario/bounds.h"
 #include "sim/scenario/call_fault_reader.h"
+#include "sim/scenario/contributor_words.h"
 #include "sim/scenario/disaster_rules.h"
 #include "sim/scenario/fields.h"
 #include "sim/scenario/random/node_words.h"
@@ -133,14 +134,58 @@ class Parser {
     }
   }
 
+  // The end of a message about a key that the table does not set.
+  static std::string hint_at_default(const TableReader& reader, const char* key, Durations value) {
+    if (reader.has(key)) return {};
+    return fmt::format(" for {}, whose default is {}: set that key too", key,
+                       format_duration(value.low));
+  }
+
+  static void check_regions(TableReader& reader, const ClusterSpec& cluster) {
+    if (cluster.regions.size() > cluster.nodes.low) {
+      return reader.problem_at(
+          "regions",
+          fmt::format("expected at most {}, so that each has a node", cluster.nodes.low));
+    }
+    for (const std::string& name : cluster.regions) {
+      if (!is_name(name))
+        reader.problem_at("regions", fmt::format("{:?}: {}", name, kNameExpected));
+      if (!is_free_name(name) || is_random_word(name))
+        reader.problem_at("regions", fmt::format("{:?} is a word of the language", name));
+      if (std::ranges::count(cluster.regions, name) > 1)
+        reader.problem_at("regions", fmt::format("{:?} is listed twice", name));
+    }
+  }
+
+  bool is_region(const std::string& name) const {
+    return std::ranges::contains(scenario_.cluster.regions, name);
+  }
+
+  std::string unknown_region(const std::string& name) const {
+    const std::vector<std::string>& known = scenario_.cluster.regions;
+    return fmt::format("{:?} is not among the regions in [cluster]{}", name,
+                       suggestion(name, known));
+  }
+
+  // The text of a selector does not show whether a name is that of a region.
+  void mark_regions(std::vector<Selector>& nodes) const {
+    for (Selector& each : nodes) {
+      if (is_region(each.name)) each.kind = Selector::Kind::kRegion;
+    }
+  }
+
   void cluster(const toml::table& table) {
     ClusterSpec& cluster = scenario_.cluster;
     TableReader reader = spec(table, "[cluster]", cluster);
     if (cluster.election_timeout_min.low <= cluster.heartbeat_interval.low) {
-      reader.problem_at("election_timeout_min", "expected more than the heartbeat interval");
+      reader.problem_at("election_timeout_min", "expected more than the heartbeat interval" +
+                                                    hint_at_default(reader, "election_timeout_min",
+                                                                    cluster.election_timeout_min));
     }
     if (cluster.election_timeout_max.low <= cluster.election_timeout_min.low) {
-      reader.problem_at("election_timeout_max", "expected more than election_timeout_min");
+      reader.problem_at("election_timeout_max", "expected more than election_timeout_min" +
+                                                    hint_at_default(reader, "election_timeout_max",
+                                                                    cluster.election_timeout_max));
     }
     if (cluster.nodes.high + cluster.spares.high > limits::kNodes) {
       reader.problem_at("spares",
@@ -150,6 +195,7 @@ class Parser {
       reader.problem_at("auto_replace", "needs spares in [cluster], one for each replacement");
     if (cluster.form && (cluster.auto_replace || cluster.named))
       reader.problem_at("form", "cannot be combined with auto_replace or named, as in vesperd");
+    check_regions(reader, cluster);
     require_multiple(reader, "segment_bytes", cluster.segment_bytes, 4096);
     require_multiple(reader, "snapshot_chunk_bytes", cluster.snapshot_chunk_bytes, 512);
   }
@@ -160,6 +206,10 @@ class Parser {
     if (!clients.sessions && clients.twice.high.per_million > 0) {
       reader.problem_at("twice", "needs sessions = true: a put without a session is never retried");
     }
+    if (reader.has("region") && !is_region(clients.region))
+      reader.problem_at("region", unknown_region(clients.region));
+    if (reader.has("region") && clients.delay)
+      reader.problem_at("delay", "cannot be combined with region, whose links give the delays");
     check_turns(reader, clients.only,
                 [&](std::uint64_t place) { return place < clients.count.low; });
     rules_.add(clients);
@@ -202,49 +252,54 @@ class Parser {
     check_node(reader, key, out);
   }
 
-  // One node, a list, "all", or "rest": the nodes that the other end does not name.
-  std::vector<std::uint32_t> link_end(TableReader& reader, std::string_view key,
-                                      const std::vector<Selector>& end,
-                                      const std::vector<Selector>& other) {
-    const std::uint64_t machines = scenario_.cluster.nodes.low + scenario_.cluster.spares.low;
-    std::vector<std::uint32_t> ids;
+  void check_link_end(TableReader& reader, std::string_view key, std::vector<Selector>& end) {
+    using enum Selector::Kind;
+    mark_regions(end);
     for (const Selector& each : end) {
-      if (each.kind == Selector::Kind::kNode) {
-        check_node(reader, key, ids.emplace_back(each.number));
-      } else if (each.kind == Selector::Kind::kAll || each.kind == Selector::Kind::kRest) {
-        for (std::uint32_t id = 0; id < machines; ++id) {
-          if (each.kind == Selector::Kind::kAll || std::ranges::count(other, node_number(id)) == 0)
-            ids.push_back(id);
-        }
-      } else {
+      if (each.kind == kNode) {
+        check_node(reader, key, each.number);
+      } else if (each.kind == kName && !is_random_word(each.name)) {
+        reader.problem_at(key, unknown_region(each.name));
+      } else if (each.kind != kAll && each.kind != kRest && each.kind != kRegion) {
         reader.problem_at(key,
-                          "expected a node's own name, such as \"n0\", or \"all\" or \"rest\". "
-                          "For a node that is chosen during the run, use the step link");
+                          "expected a node's own name, such as \"n0\", a region, \"all\" or "
+                          "\"rest\". For a node that is chosen during the run, use the step link");
       }
     }
-    return ids;
   }
 
-  // With lists, it stands for one table for each direction.
+  static OnLinks link_ends(TableReader& reader) {
+    OnLinks ends;
+    const toml::node* const between = reader.take("between");
+    if (between == nullptr) {
+      if (!reader.has("from") && !reader.has("to"))
+        reader.problem(R"(expected the key "between", or the keys "from" and "to")");
+      reader.needs("from", ends.from);
+      reader.needs("to", ends.to);
+    } else if (reader.take("from") != nullptr || reader.take("to") != nullptr) {
+      reader.problem_at("between", R"(cannot be combined with "from" or "to")");
+    } else if (!between->is_array() || between->as_array()->size() != 2) {
+      reader.problem_at("between", R"(expected two ends, such as ["east", "west"])");
+    } else {
+      reader.read(between->as_array()->front(), "between", ends.from);
+      reader.read(between->as_array()->back(), "between", ends.to);
+      ends.both = true;
+    }
+    return ends;
+  }
+
   void link(const toml::table& table) {
     TableReader reader(table, "[[link]]", problems_);
-    OnLinks ends;
-    reader.needs("from", ends.from);
-    reader.needs("to", ends.to);
-    const std::vector<std::uint32_t> senders = link_end(reader, "from", ends.from, ends.to);
-    const std::vector<std::uint32_t> receivers = link_end(reader, "to", ends.to, ends.from);
-    LinkOverride all{.link = scenario_.network};
-    visit_fields(reader, all.link);
-    reader.field("lose", all.lose);
+    LinkOverride link{
+        .ends = link_ends(reader), .link = scenario_.network, .line = {table.source().begin.line}};
+    check_link_end(reader, link.ends.both ? "between" : "from", link.ends.from);
+    check_link_end(reader, link.ends.both ? "between" : "to", link.ends.to);
+    visit_fields(reader, link.link);
+    reader.field("lose", link.lose);
     reader.finish();
-    for (const std::uint32_t from : senders) {
-      for (const std::uint32_t to : receivers) {
-        if (problems_.any()) return;
-        if (from == to && senders.size() * receivers.size() > 1) continue;
-        scenario_.links.push_back({from, to, all.link, all.lose, {table.source().begin.line}});
-        report(reader, rules_.check(scenario_.links.back()));
-      }
-    }
+    if (problems_.any()) return;
+    report(reader, rules_.check(link, scenario_.cluster));
+    scenario_.links.push_back(std::move(link));
   }
 
   // [disk] applies to all nodes, and [disk.n3] changes it for one.
@@ -287,11 +342,13 @@ class Parser {
     if (selector.kind == Selector::Kind::kFollower && selector.number >= nodes) {
       reader.problem_at(key, fmt::format("expected a follower below follower[{}]", nodes));
     }
+    if (selector.kind == Selector::Kind::kName && is_region(selector.name))
+      reader.problem_at(key, fmt::format("expected a node, not the region {}", selector.name));
     if (selector.kind == Selector::Kind::kName && !names_.contains(selector.name) &&
         !is_random_word(selector.name)) {
       reader.problem_at(
-          key,
-          fmt::format("\"{}\" is not a node, and no earlier step gives this name", selector.name));
+          key, fmt::format("\"{}\" is not a node, and no earlier step gives this name{}",
+                           selector.name, suggestion(selector.name, scenario_.cluster.regions)));
     }
   }
 
@@ -313,11 +370,13 @@ class Parser {
     for (const ConditionValue& value : condition.all_values()) {
       const std::string& name = value.node.name;
       if (value.node.kind != Selector::Kind::kName || names_.contains(name)) continue;
+      if (is_region(name))
+        reader.problem_at(key, fmt::format("expected a node, not the region {}", name));
       const std::string what =
           find_field(name) ? fmt::format("is a field of a node: write leader.{0} or n0.{0}", name)
                            : "is not a node, and no earlier step gives this name";
-      reader.problem_at(key,
-                        fmt::format("\"{}\" {}. The counters are {}", name, what, counter_names()));
+      reader.problem_at(key, fmt::format("\"{}\" {}. The counters are {}", name, what,
+                                         list_for_users(kQuantityWords, counter_names())));
     }
     for (const ConditionValue& value : condition.stored_values()) {
       if (value.stored == Stored::kLease) report(reader, rules_.check_lease(key, value.name));
@@ -345,6 +404,11 @@ class Parser {
       reader_.field(key, member);
       check(key, member);
     }
+    void may(std::string_view key, std::vector<std::vector<Selector>>& groups) {
+      reader_.field(key, groups);
+      for (std::vector<Selector>& group : groups) parser_.mark_regions(group);
+      check(key, groups);
+    }
     // A list of lists in `node` is a choice, as a list in `do` is.
     void may(std::string_view key, std::vector<Selector>& nodes) {
       const toml::node* const value = reader_.take(key);
@@ -353,11 +417,13 @@ class Parser {
       if (key != "node" || lists == nullptr ||
           std::none_of(lists->begin(), lists->end(), is_list)) {
         if (value != nullptr) reader_.read(*value, key, nodes);
+        parser_.mark_regions(nodes);
         return check(key, nodes);
       }
       step_.node_choices.clear();
       for (const toml::node& list : *lists) {
         reader_.read(list, key, step_.node_choices.emplace_back());
+        parser_.mark_regions(step_.node_choices.back());
         check(key, step_.node_choices.back());
       }
       nodes = step_.node_choices.front();
@@ -365,7 +431,8 @@ class Parser {
 
    private:
     void check(std::string_view key, const Selector& selector) {
-      if (parser_.names_.contains(selector.name) || !has_client(parser_.scenario_, selector.name))
+      if (parser_.names_.contains(selector.name) || parser_.is_region(selector.name) ||
+          !has_client(parser_.scenario_, selector.name))
         return parser_.check_selector(reader_, key, selector);
       if (action_ != "cut" && action_ != "mend" && !action_.ends_with("clog"))
         reader_.problem_at(key, "expected a node: only cut, mend, clog and unclog take a client");
@@ -487,6 +554,7 @@ class Parser {
     if (on == nullptr || on->as.empty()) return;
     if (!is_free_name(on->as))
       reader.problem_at("as", "expected a name that is not a word of the language");
+    if (is_region(on->as)) reader.problem_at("as", "expected a name that no region has");
     names_.insert(on->as);
   }
 

@@ -110,12 +110,9 @@ const Quantity* find(const Quantity (&all)[N], std::string_view name) {
   return found == all + N ? nullptr : found;
 }
 
-std::string joined_names(const auto& all) {
-  std::string names;
-  for (const auto& each : all) {
-    names += names.empty() ? "" : ", ";
-    names += each.name;
-  }
+std::vector<std::string> names_of(const auto& all) {
+  std::vector<std::string> names;
+  for (const auto& each : all) names.emplace_back(each.name);
   return names;
 }
 
@@ -129,12 +126,12 @@ const Counter* find_counter(std::string_view name) {
   return find(kCounters, name);
 }
 
-std::string field_names() {
-  return joined_names(kFields);
+std::vector<std::string> field_names() {
+  return names_of(kFields);
 }
 
-std::string counter_names() {
-  return joined_names(kCounters);
+std::vector<std::string> counter_names() {
+  return names_of(kCounters);
 }
 
 }  // namespace vesper::sim

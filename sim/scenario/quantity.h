@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "core/node/api/environment.h"
 #include "sim/world/world.h"
@@ -34,8 +35,7 @@ struct Counter {
 // nullptr: there is none with this name.
 const Field* find_field(std::string_view name);
 const Counter* find_counter(std::string_view name);
-// "term, commit, ..."
-std::string field_names();
-std::string counter_names();
+std::vector<std::string> field_names();
+std::vector<std::string> counter_names();
 
 }  // namespace vesper::sim

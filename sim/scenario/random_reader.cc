@@ -7,6 +7,7 @@
 
 #include "core/base/text.h"
 #include "sim/faults/quorum_guard.h"
+#include "sim/scenario/contributor_words.h"
 #include "sim/scenario/random/nemesis.h"
 #include "sim/scenario/random/repetition.h"
 
@@ -41,7 +42,7 @@ std::string unknown_action(const std::string& word, bool has_client) {
   if (has_client ? find_action(word) : find_client_action(word)) {
     return fmt::format("{} {} the key \"client\"", word, has_client ? "does not take" : "needs");
   }
-  return fmt::format("{:?} is not an action{} (vesper-sim words lists all actions){}", word,
+  return fmt::format("{:?} is not an action{} (vesper-sim words lists the actions){}", word,
                      has_client ? " of a client" : "", suggest_action(word, known));
 }
 
@@ -130,9 +131,9 @@ void RepetitionReader::read(TableReader& reader, NemesisSpec& spec) {
   if (spec.kinds && spec.kinds->empty()) reader.problem_at("kinds", "expected at least one kind");
   for (const std::string& kind : spec.kinds.value_or(std::vector<std::string>())) {
     if (std::ranges::count(known, kind) == 0) {
-      reader.problem_at("kinds",
-                        fmt::format("expected some of {}, not {:?}{}", fmt::join(known, ", "), kind,
-                                    suggest_action(kind, known)));
+      reader.problem_at("kinds", fmt::format("expected some of {}, not {:?}{}",
+                                             list_for_users(kActionWords, known), kind,
+                                             suggest_action(kind, known)));
     }
     if (spec.keep_quorum && find_action(kind) && touches_everything(*find_action(kind)))
       reader.problem_at("kinds", cannot_keep_quorum(kind));

@@ -7,6 +7,7 @@
 #include <cmath>
 
 #include "sim/scenario/bounds.h"
+#include "sim/scenario/contributor_words.h"
 #include "sim/scenario/fields.h"
 #include "sim/scenario/text.h"
 
@@ -53,8 +54,9 @@ void TableReader::problem_at(std::string_view key, std::string_view what) {
 void TableReader::finish(std::string_view of) {
   for (const auto& [key, node] : table_) {
     if (has_asked(key.str())) continue;
-    problems_.report(key.source(), fmt::format("{}: unknown key \"{}\"{}: expected one of {}",
-                                               name_, key.str(), of, fmt::join(asked_, ", ")));
+    problems_.report(key.source(),
+                     fmt::format("{}: unknown key \"{}\"{}: expected one of {}", name_, key.str(),
+                                 of, list_for_users(name_, asked_)));
   }
 }
 

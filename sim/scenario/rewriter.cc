@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <set>
-#include <span>
 #include <utility>
 #include <vector>
 
@@ -95,9 +94,8 @@ class StatementReader {
 struct WrittenTable {
   Statement header;
   std::vector<Statement> keys;
-  // The serializer's output for this table. A [[link]] with lists yields several tables, and a
-  // table with only default values yields none.
-  std::vector<TableText> meaning;
+  // The serializer's output for this table. A table with only default values yields none.
+  std::optional<TableText> meaning;
   bool is_used = false;
 };
 
@@ -110,11 +108,11 @@ class Rewriter {
     for (const Statement& each : statements) add(each);
     for (const TableText& table : tables_of(original)) {
       const auto is_its_text = [&](const WrittenTable& each) {
-        return (table.line == 0 ? each.meaning.empty() : table.line == each.header.line) &&
+        return (table.line == 0 ? !each.meaning : table.line == each.header.line) &&
                each.header.name() == table.header;
       };
       const auto found = std::ranges::find_if(written_, is_its_text);
-      if (found != written_.end()) found->meaning.push_back(table);
+      if (found != written_.end()) found->meaning = table;
     }
   }
 
@@ -130,15 +128,8 @@ class Rewriter {
       if (own == nullptr) {
         parts[place] += comments_of_origin(*table);
         parts[place] += join_tables({*table});
-      } else if (own->meaning.size() <= 1) {
-        parts[place] += merged(*own, *table);
-      } else if (const auto rest =
-                     std::span(tables).subspan(static_cast<std::size_t>(table - tables.begin()));
-                 begins_with(rest, own->meaning)) {
-        parts[place] += as_written(*own);
-        table += static_cast<std::ptrdiff_t>(own->meaning.size() - 1);
       } else {
-        parts[place] += join_tables({*table});
+        parts[place] += merged(*own, *table);
       }
     }
     std::string text;
@@ -175,11 +166,6 @@ class Rewriter {
     return name.substr(begin, name.find(']') - begin);
   }
 
-  static bool begins_with(std::span<const TableText> all, const std::vector<TableText>& first) {
-    return all.size() >= first.size() && std::ranges::equal(all.first(first.size()), first, {},
-                                                            &TableText::pairs, &TableText::pairs);
-  }
-
   // Returns the author's text for `table`, or nullptr if the table is new. A table without a line
   // number, such as [[clients]], is matched to the unused text with which it shares the most
   // key-value pairs.
@@ -190,7 +176,7 @@ class Rewriter {
       if (table.line != 0 ? table.line != each.header.line : each.is_used) continue;
       if (each.header.name() != table.header) continue;
       const std::ptrdiff_t shared = std::ranges::count_if(table.pairs, [&](const auto& pair) {
-        return !each.meaning.empty() && std::ranges::count(each.meaning[0].pairs, pair) != 0;
+        return each.meaning && std::ranges::count(each.meaning->pairs, pair) != 0;
       });
       if (shared <= most) continue;
       most = shared;
@@ -219,7 +205,7 @@ class Rewriter {
   // because all its values are defaults, the author's lines stay.
   static std::string remainder_of(WrittenTable& own) {
     if (own.is_used) return {};
-    if (own.meaning.empty()) return as_written(own);
+    if (!own.meaning) return as_written(own);
     constexpr std::string_view kAlwaysThere[] = {"[cluster]", "[network]", "[disk]", "[clock]",
                                                  "[cpu]"};
     const std::string header = own.header.name();
@@ -251,8 +237,7 @@ class Rewriter {
     std::set<std::string> written_keys;
     for (Statement key : own.keys) {
       const std::string name = key_of(key);
-      const TableText::Pair* const before =
-          own.meaning.empty() ? nullptr : own.meaning[0].find(name);
+      const TableText::Pair* const before = own.meaning ? own.meaning->find(name) : nullptr;
       const TableText::Pair* after = table.find(name);
       const bool is_same = before && after ? before->value == after->value : before == after;
       if (!is_same && after == nullptr) after = new_trigger(name, table);

@@ -171,11 +171,16 @@ std::optional<RuleProblem> Rules::check(const Step& step) {
                                  put->key)};
 }
 
-std::optional<RuleProblem> Rules::check(const LinkOverride& link) {
-  if (link.from == link.to) return RuleProblem{"to", "must not be the same as \"from\""};
-  if (links_.insert({link.from, link.to}).second) return std::nullopt;
-  return RuleProblem{
-      "to", fmt::format("the link from n{} to n{} already has a [[link]]", link.from, link.to)};
+std::optional<RuleProblem> Rules::check(const LinkOverride& link, const ClusterSpec& cluster) {
+  const std::string_view key = link.ends.both ? "between" : "to";
+  if (const auto same = link.ends.check_ends())
+    return RuleProblem{key, link.ends.both ? "expected two different ends" : same->what};
+  for (const auto& [from, to] : link.directions(cluster)) {
+    if (links_.emplace(from, to).second) continue;
+    return RuleProblem{key, fmt::format("the link from {} to {} already has a [[link]]",
+                                        name_of(from), name_of(to))};
+  }
+  return std::nullopt;
 }
 
 }  // namespace vesper::sim

@@ -21,7 +21,7 @@ class Rules {
   // that share an entry (same index and term) but differ before it. Raft never produces such logs.
   std::optional<RuleProblem> check(const PresetSpec& preset);
   std::optional<RuleProblem> check(const Step& step);
-  std::optional<RuleProblem> check(const LinkOverride& link);
+  std::optional<RuleProblem> check(const LinkOverride& link, const ClusterSpec& cluster);
   // Whether an earlier step grants this lease.
   std::optional<RuleProblem> check_lease(std::string_view key, const std::string& lease) const;
   // Before the steps.
@@ -46,7 +46,7 @@ class Rules {
   std::map<std::pair<std::uint64_t, std::uint64_t>, std::uint64_t> preset_entries_;
   // Key and value of each put, which identify it for the checkers.
   std::set<std::pair<std::string, std::string>> puts_;
-  std::set<std::pair<std::uint32_t, std::uint32_t>> links_;
+  std::set<LinkEnds> links_;
 };
 
 }  // namespace vesper::sim

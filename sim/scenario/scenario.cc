@@ -79,7 +79,9 @@ void draw_links(std::uint64_t seed, Scenario& scenario) {
             &LinkSpec::drop_above, &LinkSpec::drop_bulk, &LinkSpec::duplicate, &LinkSpec::burst,
             &LinkSpec::corrupt, &LinkSpec::replay, &LinkSpec::replay_age, &LinkSpec::bandwidth,
             &LinkSpec::queue);
-    draw(seed, "link", link.from * 1000 + link.to, link.link);
+    const std::set<LinkEnds> directions = link.directions(scenario.cluster);
+    const auto [from, to] = directions.empty() ? LinkEnds() : *directions.begin();
+    draw(seed, "link", (from.value() * 1000) + to.value(), link.link);
   }
 }
 
@@ -95,6 +97,32 @@ void draw_per_node(std::uint64_t seed, const std::string& table, Spec& all,
 }
 
 }  // namespace
+
+std::set<LinkEnds> LinkOverride::directions(const ClusterSpec& cluster) const {
+  using enum Selector::Kind;
+  const auto names = [&](const std::vector<Selector>& end, std::uint32_t id) {
+    return std::ranges::any_of(end, [&](const Selector& each) {
+      if (each.kind == kRegion) return each.name == region_at(cluster.regions, MachineId(id));
+      return each.kind == kNode && each.number == id;
+    });
+  };
+  const auto selects = [&](const std::vector<Selector>& end, const std::vector<Selector>& other,
+                           std::uint32_t id) {
+    return names(end, id) || std::ranges::contains(end, kAll, &Selector::kind) ||
+           (std::ranges::contains(end, kRest, &Selector::kind) && !names(other, id));
+  };
+  std::set<LinkEnds> found;
+  const std::uint64_t machines = cluster.nodes.high + cluster.spares.high;
+  for (std::uint32_t a = 0; a < machines; ++a) {
+    if (!selects(ends.from, ends.to, a)) continue;
+    for (std::uint32_t b = 0; b < machines; ++b) {
+      if (a == b || !selects(ends.to, ends.from, b)) continue;
+      found.emplace(a, b);
+      if (ends.both) found.emplace(b, a);
+    }
+  }
+  return found;
+}
 
 std::vector<ConditionValue> condition_values(const Scenario& scenario, Condition::Filter which) {
   std::vector<ConditionValue> all;

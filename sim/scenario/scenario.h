@@ -31,14 +31,17 @@ struct FromText {
 };
 using Line = FromText<std::uint32_t>;  // 0: not from a file
 
-// [[link]]: settings of one direction. The others have the drawn values of [network].
+// [[link]]: settings of some directions. The others have the drawn values of [network].
 struct LinkOverride {
-  std::uint32_t from = 0;
-  std::uint32_t to = 0;
+  // Nodes by their own names, regions, "all" and "rest". The file has `between` if `both` is set.
+  OnLinks ends;
   LinkSpec link;
-  // Frames to lose, by their number in this direction: "3", "5..8", "12..".
+  // Frames to lose, by their number in each direction: "3", "5..8", "12..".
   std::vector<FrameSpan> lose;
   Line line;
+
+  // Among the most machines that the cluster may have.
+  std::set<LinkEnds> directions(const ClusterSpec& cluster) const;
   bool operator==(const LinkOverride&) const = default;
 };
 

@@ -393,8 +393,13 @@ std::vector<TableText> tables_of(const Scenario& scenario) {
   writer.changed_table("[network]", scenario.network, LinkSpec());
   for (const LinkOverride& link : scenario.links) {
     writer.table("[[link]]", link.line);
-    writer.line("from", fmt::format("\"n{}\"", link.from));
-    writer.line("to", fmt::format("\"n{}\"", link.to));
+    if (link.ends.both) {
+      writer.line("between",
+                  fmt::format("[{}, {}]", text_of(link.ends.from), text_of(link.ends.to)));
+    } else {
+      writer.line("from", text_of(link.ends.from));
+      writer.line("to", text_of(link.ends.to));
+    }
     writer.differences(link.link, scenario.network);
     if (!link.lose.empty()) writer.line("lose", text_of(link.lose));
   }

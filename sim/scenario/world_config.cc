@@ -13,7 +13,10 @@ struct ApplyKey {
   void operator()(const ClusterKey&, Range<T> drawn, Setting& setting) const {
     setting = static_cast<Setting>(drawn.value());
   }
-  void operator()(const ClusterKey&, bool value, bool& setting) const { setting = value; }
+  template <class T>
+  void operator()(const ClusterKey&, const T& value, T& setting) const {
+    setting = value;
+  }
   void operator()(const ClusterKey&, Numbers drawn, ClusterVersion& setting) const {
     setting = ClusterVersion(static_cast<std::uint32_t>(drawn.value()));
   }
@@ -38,6 +41,11 @@ Preset preset_of(const PresetSpec& preset) {
 }
 
 }  // namespace
+
+const node::NodeConfig& usual_node() {
+  static const node::NodeConfig kUsual;
+  return kUsual;
+}
 
 bool replays_frames(const Scenario& scenario) {
   const auto is_set = [](const Range<Parts>& share) { return share.high.per_million > 0; };
@@ -72,8 +80,10 @@ WorldConfig world_config_of(const Scenario& scenario) {
   config.seed = scenario.seed;
   config.network = scenario.network;
   for (const LinkOverride& link : scenario.links) {
-    config.links[{NodeId(link.from), NodeId(link.to)}] = link.link;
-    if (!link.lose.empty()) config.lost_frames[{NodeId(link.from), NodeId(link.to)}] = link.lose;
+    for (const LinkEnds& ends : link.directions(scenario.cluster)) {
+      config.links[ends] = link.link;
+      if (!link.lose.empty()) config.lost_frames[ends] = link.lose;
+    }
   }
   config.remembers_frames = replays_frames(scenario);
   config.disk = scenario.disk;

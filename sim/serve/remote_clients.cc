@@ -16,15 +16,8 @@ void replace_default(Spec& spec, Field Spec::*field, Value value) {
 }
 
 void use_real_defaults(ClusterSpec& cluster, ServiceSpec& service) {
-  const auto times = [](const ClusterSpec& of) {
-    return std::array{of.election_timeout_min, of.election_timeout_max, of.heartbeat_interval};
-  };
-  if (times(cluster) == times({})) {
-    cluster.election_timeout_min = Duration::milliseconds(300);
-    cluster.election_timeout_max = Duration::milliseconds(600);
-  }
-  replace_default(cluster, &ClusterSpec::call_timeout,
-                  std::max(cluster.request_timeout.high, node::StoreOptions().call_timeout));
+  // Clients cannot notice a comparison of states, which would only take the one core's time.
+  replace_default(cluster, &ClusterSpec::check_interval, Duration());
   replace_default(cluster.store, &StoreSpec::slice_pause, node::StoreOptions().slice_pause);
   replace_default(service, &ServiceSpec::call_slots, 1024U);
   replace_default(service, &ServiceSpec::requests_max, 4096U);

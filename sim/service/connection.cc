@@ -82,25 +82,25 @@ Connection::Connection(Cluster& cluster, NodeId member, std::uint64_t seed)
 
 // --- The wire ---
 
-Duration Connection::delay(Instant& last_arrival) {
+Duration Connection::delay(Direction& way) {
+  if (!region_.empty()) delay_ = path_of(way).delay(cluster_.world);
   const Duration most = Duration::milliseconds(draws_.below(50) == 0 ? 60 : 2);
   const Duration drawn =
       delay_ ? draw_delay(*delay_, draws_) : draws_.between(Duration::microseconds(50), most);
-  last_arrival = std::max(last_arrival, cluster_.world.now() + drawn);
-  return last_arrival - cluster_.world.now();
+  way.last_arrival = std::max(way.last_arrival, cluster_.world.now() + drawn);
+  return way.last_arrival - cluster_.world.now();
 }
 
 void Connection::carry_to_server(Input input) {
   if (is_closed_) return;
   cluster_.server(member_).post(
-      delay(up_.last_arrival),
-      [self = shared_from_this(), input = std::move(input)](service::Service& running) {
+      delay(up_), [self = shared_from_this(), input = std::move(input)](service::Service& running) {
         if (!self->is_closed_) input(running);
       });
 }
 
 void Connection::carry_to_client(Output output) {
-  cluster_.world.after(delay(down_.last_arrival),
+  cluster_.world.after(delay(down_),
                        [self = shared_from_this(), output = std::move(output)] { output(); });
 }
 

@@ -6,6 +6,7 @@
 #include "core/service/service.h"
 #include "sim/service/client_step.h"
 #include "sim/service/cluster.h"
+#include "sim/world/client_paths.h"
 
 namespace vesper::sim {
 
@@ -26,6 +27,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   };
   // Replaces the default delay in both directions.
   void set_delay(const std::optional<DelaySpec>& delay) { delay_ = delay; }
+  // The links of the client's region then give the delays.
+  void set_region(std::string region) { region_ = std::move(region); }
   // Marks the connection as that of a real program, and names its client. A simulated client gets
   // its name from Cluster::client_name at its first call.
   void set_outside_client(std::string name) {
@@ -87,7 +90,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
     if (!is_blocked(way, id)) return step();
     if (!is_lost_) way.held.emplace_back(id, std::move(step));
   }
-  Duration delay(Instant& last_arrival);
+  ClientPath path_of(const Direction& way) const { return {region_, member_, &way == &down_}; }
+  Duration delay(Direction& way);
   // These two functions deliver after the network delay, and ignore faults.
   void carry_to_server(Input input);
   void carry_to_client(Output output);
@@ -102,6 +106,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   // In connection_faults.cc:
   bool is_blocked(Direction& way, std::uint64_t id);
+  // Calls `release` as soon as a retransmission finds that the path of `way` passes.
+  void retransmit(const Direction& way, Injector::Then release);
   // Blocks the call `id` in one direction. Returns a function that ends the hold; the function also
   // keeps this object alive.
   Injector::Then hold(Direction& way, std::uint64_t id);
@@ -132,6 +138,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   const NodeId member_;
   RandomStream draws_;
   std::optional<DelaySpec> delay_;
+  std::string region_;
   Direction up_;  // to the server
   Direction down_;
   bool is_lost_ = false;  // a fault drops all traffic from now on

@@ -195,8 +195,6 @@ class OwnRuleShrinker {
       const Tables tables = tables_of(shrunk_.scenario);
       if (i >= tables.size() || !may_lose(tables[i])) continue;
       const TableText& table = tables[i];
-      // One [[link]] in the file may expand to several tables. Removing the first removes them all.
-      if (table.line != 0 && tables[i - 1].line == table.line) continue;
       if (table.header != "[cluster]" && remove_table(i, table)) continue;
       // Keep the keys in an array of tables, such as [[clients]]. There, a key's default would make
       // the scenario no simpler than the author's value does.
@@ -224,9 +222,6 @@ class OwnRuleShrinker {
   bool remove_table(std::size_t place, const TableText& table) {
     const auto edit = [&](Tables& all) {
       all.erase(all.begin() + static_cast<std::ptrdiff_t>(place));
-      std::erase_if(all, [&](const TableText& each) {
-        return table.line != 0 && each.line == table.line && each.header == table.header;
-      });
     };
     return adopt(edited(shrunk_.scenario, edit), "a table " + table.header);
   }

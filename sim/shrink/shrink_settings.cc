@@ -41,7 +41,7 @@ const std::vector<Simplification> kUsualSettings = {
     {"late turns", [](Scenario& s) { s.cluster.turn_delay_max = Duration(); }},
     {"leases", [](Scenario& s) { s.cluster.lease_reads = false; }},
     {"the limit of clock drift", defaults_in(&Scenario::cluster, &ClusterSpec::lease_drift_ppm)},
-    {"comparisons of states", [](Scenario& s) { s.cluster.check_interval = Duration(); }},
+    {"comparisons of states", defaults_in(&Scenario::cluster, &ClusterSpec::check_interval)},
     {"the speed of memory checks", defaults_in(&Scenario::cluster, &ClusterSpec::scrub_pairs)},
     {"limits of the store", defaults_in(&Scenario::cluster, &ClusterSpec::store)},
     {"limits of messages",

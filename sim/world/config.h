@@ -15,6 +15,7 @@
 #include "core/base/types.h"
 #include "core/node/config.h"
 #include "core/raft/ready.h"
+#include "sim/world/machine_id.h"
 
 namespace vesper::sim {
 
@@ -245,6 +246,7 @@ struct ClientsSpec {
   Range<Parts> lose_answers;
   // Between client and node, in each direction; nullopt: the same as between nodes.
   std::optional<DelaySpec> delay;
+  std::string region;  // whose links the clients share (client_paths.h); empty: none
   // The clients take no other turns, and none while `rate` is 0.
   std::optional<ClientTurns> only;
 
@@ -265,11 +267,18 @@ struct Preset {
   std::vector<Term> entry_terms;  // each entry is a put; its key contains its index
 };
 
+// The machines take the regions in turn. Empty if there are no regions.
+inline std::string_view region_at(const std::vector<std::string>& regions, MachineId machine) {
+  return regions.empty() ? std::string_view() : regions[machine.value() % regions.size()];
+}
+
 struct WorldConfig {
   std::uint64_t seed = 1;
   std::uint32_t nodes = 5;
   std::uint32_t spares = 0;  // machines that may join; their ids follow those of the nodes
   std::uint32_t all_nodes() const { return nodes + spares; }
+  std::vector<std::string> regions;
+  std::string_view region_of(MachineId machine) const { return region_at(regions, machine); }
   // Timings and limits of every node; the world sets id and cluster_size.
   node::NodeConfig node;
   // A turn starts at most this long after its first input, so that inputs collect as in a mailbox.

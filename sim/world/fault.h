@@ -123,6 +123,8 @@ struct ProcessFault {
     kMarkerRefused,  // its disk has refused the marker of a covered directory
     kVolumeCopied,
     kRolledBack,  // its volume has the files of its last copy again
+    kUnplugged,   // from the network
+    kPluggedIn,
   };
   Kind kind = Kind::kCrashed;
   NodeId node;
@@ -185,6 +187,10 @@ inline FaultRow row_of(ProcessFault::Kind kind) {
       return {"copy the volume of {}"};
     case kRolledBack:
       return {"roll the volume of {} back", Mark("volume rolled back")};
+    case kUnplugged:
+      return {"unplug {}"};
+    case kPluggedIn:
+      return {"plug {} in"};
     case kCopiedBack:
       return {"copy the covered directory of {} to its volume", Mark("covered directory copied")};
   }

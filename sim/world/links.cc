@@ -112,7 +112,7 @@ RandomStream* Links::draw_corruption(MachineId from, MachineId to) {
   return happens(link.config.corrupt, link.corruptions) ? &link.corruptions : nullptr;
 }
 
-bool Links::passes(MachineId from, MachineId to) const {
+bool Links::has_route(MachineId from, MachineId to) const {
   return group_of_[from.value()] == group_of_[to.value()] && !at(from, to).is_cut;
 }
 

@@ -39,7 +39,11 @@ class Links {
   const LinkSpec& config(MachineId from, MachineId to) const { return at(from, to).config; }
 
   // Whether this direction is neither cut nor partitioned.
-  bool passes(MachineId from, MachineId to) const;
+  bool has_route(MachineId from, MachineId to) const;
+  bool is_unplugged(MachineId machine) const { return unplugged_[machine.value()]; }
+  bool passes(MachineId from, MachineId to) const {
+    return has_route(from, to) && !is_unplugged(from) && !is_unplugged(to);
+  }
   bool is_clogged(MachineId from, MachineId to) const { return at(from, to).is_clogged; }
   // Whether the next frame is one of many in a row that are lost by number.
   bool is_silent(MachineId from, MachineId to) const;
@@ -58,6 +62,9 @@ class Links {
   bool cut(MachineId from, MachineId to) { return !std::exchange(at(from, to).is_cut, true); }
   bool mend(MachineId from, MachineId to) { return std::exchange(at(from, to).is_cut, false); }
   bool heal();
+  bool set_unplugged(MachineId machine, bool is_out) {
+    return std::exchange(unplugged_[machine.value()], is_out) != is_out;
+  }
   bool clog(MachineId from, MachineId to) { return !std::exchange(at(from, to).is_clogged, true); }
   bool unclog(MachineId from, MachineId to) {
     return std::exchange(at(from, to).is_clogged, false);
@@ -98,7 +105,8 @@ class Links {
   std::uint32_t nodes_;
   bool retransmits_ = false;
   std::vector<Link> links_;
-  std::vector<std::uint32_t> group_of_;  // by machine
+  std::vector<std::uint32_t> group_of_;           // by machine
+  std::array<bool, limits::kNodes> unplugged_{};  // likewise
 };
 
 }  // namespace vesper::sim

@@ -32,8 +32,8 @@ using OperationId = StrongId<struct OperationIdTag>;
 
 enum class OperationKind : std::uint8_t { kGet, kPut, kRegister, kCall };
 
-// One operation of a client, and the first node that it asks. With a session, all attempts are one
-// operation. Without a session, a retry is a new operation.
+// One operation of a client, and the first node that it asks. The redirects that the client
+// follows are a part of the operation. So are all attempts of a put with a session.
 struct Operation {
   OperationId id;
   ClientId client;
@@ -179,6 +179,8 @@ class WorldObserver {
   virtual void on_invoke(Instant /*at*/, const Operation& /*operation*/) {}
   // A further attempt of a put: an earlier one failed, or is not answered yet.
   virtual void on_retry(Instant /*at*/, OperationId /*id*/, NodeId /*node*/) {}
+  // The attempt was redirected to this node, and the client sends its request there.
+  virtual void on_redirect(Instant /*at*/, OperationId /*id*/, NodeId /*node*/) {}
   // The client asks for a session. This is not an operation: the history cannot check its answer.
   virtual void on_register(Instant /*at*/, ClientId /*client*/, NodeId /*node*/) {}
   virtual void on_answer(Instant /*at*/, OperationId /*id*/, const node::Answer& /*answer*/) {}
@@ -191,6 +193,10 @@ class WorldObserver {
   // WorldConfig::clients; none: it is a client of the service.
   virtual void on_client_turn(Instant /*at*/, std::optional<std::uint32_t> /*group*/,
                               const ClientTurn& /*turn*/) {}
+  // A client of WorldConfig::clients skips a turn, because it still waits for an answer.
+  virtual void on_skipped_turn(Instant /*at*/, ClientId /*client*/) {}
+  // Such a client begins no call, because its member refuses the connection.
+  virtual void on_refused_connection(Instant /*at*/, ClientId /*client*/) {}
   virtual void on_call_step(Instant /*at*/, const CallStep& /*step*/) {}
   virtual void on_client_step(Instant /*at*/, const ClientStep& /*step*/) {}
   // A member's service gives this reply to the transport.

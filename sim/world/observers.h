@@ -29,7 +29,7 @@ using CallsOf =
              &Of::on_call_step, &Of::on_store_change, &Of::on_directory_restored, &Of::on_reply,
              &Of::on_fault, &Of::on_event_end, &Of::on_turn_end, &Of::on_world, &Of::on_busy,
              &Of::on_client_step, &Of::on_renamed, &Of::on_volume, &Of::on_swapped,
-             &Of::on_namesake>;
+             &Of::on_namesake, &Of::on_redirect, &Of::on_skipped_turn, &Of::on_refused_connection>;
 
 // The observers of one call.
 template <auto kCall>

@@ -133,6 +133,7 @@ void World::heal() {
     for (const auto& to : WorldImpl::machines) is_change |= WorldImpl::unclog(from->id, to->id);
   }
   if (is_change) tell(NetworkFault{NetworkFault::Kind::kHealed});
+  for (const auto& each : WorldImpl::machines) set_unplugged(each->member, false);
 }
 
 void World::replay(NodeId from, NodeId to, std::string_view type, std::uint64_t count) {

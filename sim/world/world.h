@@ -63,7 +63,13 @@ class World : private WorldImpl {
   void mend(NodeId from, NodeId to) {
     if (links.mend(machine_id(from), machine_id(to))) tell_link(LinkFault::Kind::kMended, from, to);
   }
-  // Ends every partition, cut and clog.
+  // An unplugged machine runs on, but exchanges nothing with other machines or with clients.
+  void set_unplugged(NodeId node, bool is_out) {
+    using enum ProcessFault::Kind;
+    if (links.set_unplugged(machine_id(node), is_out))
+      tell(ProcessFault{is_out ? kUnplugged : kPluggedIn, present_id(node)});
+  }
+  // Ends every partition, cut and clog, and plugs every machine in.
   void heal();
   // Holds all messages in one direction, until unclog or heal. Then they all arrive at once, in the
   // order of sending. As with full socket buffers, the number of held messages is limited; more are

@@ -5,6 +5,7 @@ Each example has its own folder, shell and free ports. The tables below supply w
 import contextlib
 import multiprocessing
 import os
+import pathlib
 import re
 import shlex
 
@@ -35,6 +36,17 @@ KEEP_RUNNING = {"vesperd ": "leader", "vesperctl cluster ": "Ctrl-C ends", "vesp
                 "vesperctl lease keep-alive ": "300", "vesperctl member replace ": "start it with"}
 # Commands that find a failure, and so exit with 1.
 FAILING = ("vesper-sim shrink", "./my-tests")
+# The options of vesperd that a scenario's [cluster] has as keys. It lacks those that follow from the machine's memory,
+# such as --max-requests and --max-store-size, because a simulated machine has no limit unless the scenario sets one.
+SCENARIO_KEYS = {
+    "--election-timeout-min": "election_timeout_min", "--election-timeout-max": "election_timeout_max",
+    "--heartbeat": "heartbeat_interval", "--request-timeout": "request_timeout", "--call-timeout": "call_timeout",
+    "--check-interval": "check_interval", "--clock-drift": "lease_drift_ppm", "--join-timeout": "join_timeout",
+    "--segment-size": "segment_bytes", "--snapshot-size": "snapshot_bytes", "--snapshot-entries": "snapshot_entries",
+    "--trailing-entries": "trailing_entries", "--history-size": "history_bytes_max", "--history-time": "history_time",
+    "--max-request-bytes": "request_bytes_max", "--max-txn-ops": "transaction_operations_max",
+}
+DIFFERENCES = {"--segment-size"}  # tests/sim/defaults_test.cc has the reason
 
 
 def pages(programs):
@@ -89,5 +101,22 @@ def every_command_has_one_line(programs):
             check_equal(re.findall(r".*\n   .*", items), [], f"commands of {page} whose first sentence is too long")
 
 
+def amount(text):
+    number, unit = re.fullmatch(r"(\d+)(\D*)", text).groups()
+    return int(number) * {"": 1, "ms": 1, "s": 1000, "m": 60_000, "MiB": 1 << 20}[unit]
+
+
+def scenarios_have_the_defaults_of_vesperd(programs):
+    text = " ".join(pages(programs)["vesperd"].split())
+    # Another test keeps these two pages equal to the simulator's code.
+    root = pathlib.Path(__file__).resolve().parents[2]
+    keys = (root / "apps/manual/reference/scenario-keys.md").read_text() + (root / "sim/KNOBS.md").read_text()
+    for option, key in SCENARIO_KEYS.items():
+        real = re.search(rf" {option} [A-Z]+ .*?default: (\w+)\)", text)[1]
+        simulated = re.search(rf'`{key}="?(\w+)', keys)[1]
+        check_equal(amount(simulated) == amount(real), option not in DIFFERENCES, f"{option}: {simulated}, {real}")
+
+
 if __name__ == "__main__":
-    main([every_page_begins_with_an_example_that_works, every_command_has_one_line], calm=True)
+    main([every_page_begins_with_an_example_that_works, every_command_has_one_line,
+          scenarios_have_the_defaults_of_vesperd], calm=True)

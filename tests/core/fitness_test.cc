@@ -61,7 +61,7 @@ struct Member final : node::Clock, Replica {
   std::uint64_t reads = 0;
   NodeClient client{*this};
   Timers timers{*this};
-  Fitness fitness{*this, client, timers, {}};
+  Fitness fitness{*this, client, timers, raft::testing::with_round_timeouts()};
 };
 
 TEST_CASE("a sick member refuses only the calls that would time out") {

@@ -25,7 +25,7 @@ TEST_CASE("each kind of silence has its threshold") {
        {"the longest election timeout", kOverLongestElection, ms(1000)},
        {"two heartbeats", kOverTwoHeartbeats, ms(100)}},
       [&](const Row& row) {
-        const raft::RaftConfig config;
+        const raft::RaftConfig config = raft::testing::with_round_timeouts();
         raft::Leader leader;
         for (const std::uint32_t id : {1U, 2U})
           leader.progress.emplace_back(NodeId(id), Index(1), 1);

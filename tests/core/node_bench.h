@@ -9,6 +9,7 @@
 #include "core/node/flow/memory_budget.h"
 #include "core/node/health/health.h"
 #include "core/node/log/stored_state.h"
+#include "tests/raft/round_timeouts.h"
 #include "tests/storage/memory_disk.h"
 
 namespace vesper::node::bench {
@@ -108,11 +109,12 @@ struct NodeBench : Clock, FrameSink, Reporter {
   std::vector<raft::GrantedRead> granted;
 
   // Election timeouts from 500 to 1000 ms, and heartbeats every 50 ms.
-  raft::Raft raft{{.configuration = raft::Configuration::of_founders(
-                       {Incarnation(1), Incarnation(2), Incarnation(3)})},
-                  {},
-                  raft::Log({}, {}),
-                  Instant()};
+  raft::Raft raft{
+      raft::testing::with_round_timeouts({.configuration = raft::Configuration::of_founders(
+                                              {Incarnation(1), Incarnation(2), Incarnation(3)})}),
+      {},
+      raft::Log({}, {}),
+      Instant()};
   kv::StateMachine machine;
   Index applied;
   StoreOptions options;

@@ -12,6 +12,7 @@
 
 #include "core/raft/raft.h"
 #include "tests/core/properties.h"
+#include "tests/raft/round_timeouts.h"
 
 namespace vesper::raft::testing {
 
@@ -42,7 +43,7 @@ struct Start {
 class Bench {
  public:
   // Starts node `config.id` (default: 0) from a disk with the content of `start`.
-  explicit Bench(const Start& start = {}, RaftConfig config = {});
+  explicit Bench(const Start& start = {}, RaftConfig config = with_round_timeouts());
 
   Raft& raft() { return raft_; }
   const Raft& raft() const { return raft_; }

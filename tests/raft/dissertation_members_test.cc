@@ -37,7 +37,7 @@ Entry configuration_entry(std::uint64_t term, std::uint64_t index, const Configu
 
 // A leader of term 1 with this configuration. Its no-op, entry 1, is in every log and committed.
 Bench leader_of(Configuration configuration) {
-  RaftConfig config;
+  RaftConfig config = with_round_timeouts();
   config.configuration = std::move(configuration);
   Bench node({}, config);
   node.stand();
@@ -127,7 +127,7 @@ TEST_CASE("4.1: the next membership change begins only when the previous one is 
 // Node 1 has a configuration in which node 3 is a voter. No other log has it any more.
 TEST_CASE("a learner becomes leader if a node needs its vote but lacks entries, then hands over") {
   for (const bool is_behind : {false, true}) {
-    RaftConfig config;
+    RaftConfig config = with_round_timeouts();
     config.id = NodeId(3);
     config.configuration = with_learners(3, 1);
     Bench learner({.term = 2, .log = {1, 2}}, config);
@@ -168,7 +168,7 @@ TEST_CASE("4.1, the bug of 2015: no change before an entry of the leader's own t
       {4, 0, {.promote = {}, .remove = {NodeId(3)}}, "two remove"},
   };
   table(rows, [](const auto& row) {
-    RaftConfig config;
+    RaftConfig config = with_round_timeouts();
     config.configuration = with_learners(row.voters, row.learners);
     Bench node({.term = 1, .log = {1}}, config);
     node.stand();
@@ -198,7 +198,7 @@ SENTENCE(
   leader.receive(1, 1, accepted(2));
   CHECK(leader.commit() == 2);
 
-  RaftConfig config;
+  RaftConfig config = with_round_timeouts();
   config.configuration = with_learners(3, 2);
   Bench candidate({}, config);
   candidate.stand();
@@ -209,7 +209,7 @@ SENTENCE(
 }
 
 TEST_CASE("4.2.1: a learner does not ask for votes, and is not asked for its vote") {
-  RaftConfig config;
+  RaftConfig config = with_round_timeouts();
   config.configuration = founders(3).with_change({.promote = {}, .remove = {NodeId(0)}}).value();
   config.configuration = config.configuration.settled();  // node 0 is not a member
   Bench outsider({}, config);
@@ -329,7 +329,7 @@ SENTENCE(
     "4.2.2: A server that is not part of its own latest configuration should still start new "
     "elections, as it might still be needed until the C_new entry is committed") {
   const Counted counted;
-  RaftConfig config;
+  RaftConfig config = with_round_timeouts();
   config.configuration = with_learners(1, 1);
   Bench node({}, config);
   // From {0} to {1}: the old voter has the new configuration, the new voter only the joint one.
@@ -392,7 +392,7 @@ SENTENCE(
     for (const std::uint32_t peer : row.who) leader.receive(peer, 1, accepted(2));
     CHECK((leader.commit() == 2) == row.agrees);
 
-    RaftConfig config;
+    RaftConfig config = with_round_timeouts();
     config.configuration =
         with_learners(3, 2)
             .with_change({.promote = {NodeId(3), NodeId(4)}, .remove = {NodeId(1), NodeId(2)}})
@@ -433,7 +433,7 @@ SENTENCE(
 }
 
 TEST_CASE("4.3: a new leader whose log has the joint configuration continues the change") {
-  RaftConfig config;
+  RaftConfig config = with_round_timeouts();
   config.configuration = with_learners(3, 1);
   Bench node({}, config);
   const Configuration joint =
@@ -465,14 +465,14 @@ TEST_CASE("a snapshot's configuration is in force after a restore and after a re
   CHECK(node.raft().configuration() == of_snapshot);
   CHECK(node.raft().configurations().latest_index() == Index(9));
 
-  RaftConfig config;
+  RaftConfig config = with_round_timeouts();
   config.configuration = of_snapshot;
   Bench restarted({.term = 1, .log = {1}, .snapshot = snapshot}, config);
   CHECK(restarted.raft().configuration() == of_snapshot);
 }
 
 TEST_CASE("a membership change ends the lease") {
-  RaftConfig config;
+  RaftConfig config = with_round_timeouts();
   config.lease_reads = true;
   config.configuration = with_learners(3, 1);
   Bench node({}, config);
@@ -493,7 +493,7 @@ TEST_CASE("a membership change ends the lease") {
 
 // A log of a format without the commit index restarts at commit index 0.
 TEST_CASE("a server whose removal is uncommitted campaigns, however low its commit index is") {
-  RaftConfig config;
+  RaftConfig config = with_round_timeouts();
   config.id = NodeId(1);
   config.configuration = with_learners(1, 1);
   Bench node({}, config);

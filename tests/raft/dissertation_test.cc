@@ -110,7 +110,7 @@ SENTENCE(
     "6.4.1: Once the leader's heartbeats were acknowledged by a majority of the cluster, it would "
     "extend its lease to start + election timeout / clock drift bound") {
   const Counted counted;
-  RaftConfig config;
+  RaftConfig config = with_round_timeouts();
   config.lease_reads = true;
   config.lease_drift_ppm = 0;
   Bench node({}, config);

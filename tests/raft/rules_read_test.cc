@@ -35,7 +35,7 @@ TEST_CASE("follower reads: a read that cannot be sent to a leader is refused wit
   leader.elect();
   CHECK(ask(leader, 1).error().code == ErrorCode::kUnavailable);
 
-  RaftConfig small;
+  RaftConfig small = with_round_timeouts();
   small.waiting_reads_max = 2;
   Bench full({.term = 3}, small);
   full.receive(1, 3, HeartbeatRequest{Index(0), Round(1)});
@@ -104,7 +104,7 @@ TEST_CASE("follower reads: an answer to a later batch grants the reads of earlie
 
 TEST_CASE("follower reads: a restarted node ignores answers to requests from before the restart") {
   const auto life = [](std::uint64_t seed) {
-    RaftConfig config;
+    RaftConfig config = with_round_timeouts();
     config.random = Random(seed);
     return Bench({.term = 3}, config);
   };
@@ -216,7 +216,7 @@ TEST_CASE("follower reads: a node that is not the leader refuses at once, in any
 // --- Leases ---
 
 RaftConfig with_lease(std::int64_t drift_ppm = 0) {
-  RaftConfig config;
+  RaftConfig config = with_round_timeouts();
   config.lease_reads = true;
   config.lease_drift_ppm = drift_ppm;
   return config;
@@ -280,7 +280,7 @@ TEST_CASE("lease: it needs a majority, a committed no-op, the option, and no ear
   };
   table(rows, [](const auto& row) {
     Bench node({.nodes = row.state == kNoMajority ? 5U : 3U},
-               row.state == kOff ? RaftConfig() : with_lease());
+               row.state == kOff ? with_round_timeouts() : with_lease());
     node.elect();
     if (row.state != kNotCommitted) {
       node.receive(1, 1, accepted(1));
@@ -336,7 +336,7 @@ TEST_CASE("lease: a node that acknowledged a round withholds its vote, even in a
   table(rows, [](const auto& row) {
     const bool restarts = row.meanwhile == kRestart || row.meanwhile == kRestartInTermZero;
     Bench node({.term = row.meanwhile == kRestartInTermZero ? 0U : 3U},
-               row.leases ? with_lease() : RaftConfig());
+               row.leases ? with_lease() : with_round_timeouts());
     if (!restarts) {
       node.elapse(ms(1000));  // its own start was long ago
       node.settle();
@@ -367,7 +367,7 @@ TEST_CASE("lease: a restarted only voter waits while its configuration may be un
       {false, 1, false, "where leases are off nothing was promised"},
   };
   table(rows, [](const auto& row) {
-    Bench node({.nodes = 1}, row.leases ? with_lease() : RaftConfig());
+    Bench node({.nodes = 1}, row.leases ? with_lease() : with_round_timeouts());
     node.time_out();
     node.settle();
     Raft& before = node.raft();

@@ -158,7 +158,9 @@ struct Idle final : Driver {
 
 TEST_CASE("random faults break no invariant, and their file hits the same calls") {
   std::set<Kind> kinds;
-  for (std::uint64_t seed = 1; seed <= 12; ++seed) {
+  // Some kinds fit only few calls, so the seeds go on until each kind has fired.
+  for (std::uint64_t seed = 1;
+       seed <= 12 || (seed <= 60 && kinds.size() < std::size(kCallFaultWords) - 1); ++seed) {
     CAPTURE(seed);
     Scenario scenario = parse(
                             "service = {writers = 2, watchers = 3, lease_holders = 2, candidates = "

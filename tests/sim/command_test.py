@@ -163,14 +163,29 @@ class Commands(unittest.TestCase):
         def names(*arguments):
             return [line.split()[0] for line in self.output_of("list", *arguments, status=0).splitlines()]
         bundled = sorted(file.stem for file in pathlib.Path(__file__).resolve().parents[2].glob("scenarios/*.toml"))
-        featured = [name for kind in ("lesson_", "incident_") for name in bundled if name.startswith(kind)]
+        featured = [name for kind in ("lesson_", "split_vote", "incident_") for name in bundled if name.startswith(kind)]
         self.assertEqual(names(), featured)
+        course = (pathlib.Path(__file__).resolve().parents[2] / "apps/manual/start/learn-raft.md").read_text()
+        lessons = set(re.findall(r"(?m)^\| `(\w+)` \|", course)) & set(bundled)
+        self.assertGreater(len(lessons), 10)
+        self.assertLessEqual(lessons, set(featured))
         self.assertEqual(names("--all"), bundled)
         self.assertIn("leader_crash", names("LEADER_CR"))
         (self.folder / "scenarios").mkdir()
         for name in ("mine", "leader_crash"):
             (self.folder / f"scenarios/{name}.toml").write_text(FILES["good.toml"])
         self.assertEqual(names(), ["leader_crash", "mine", *featured])
+
+    def test_words_for_contributors_are_listed_only_on_request(self):
+        hidden = r"impostor|wait_hello|queue_overflows"
+        self.assertEqual(len(set(re.findall(hidden, self.output_of("words", "--all", status=0)))), 3)
+        self.assertNotRegex(self.output_of("words", status=0), hidden)
+        for wrong, shown in (("cluster.zz = 1", "election_timeout_min"), ("final.that = 'zz == n0'", "successes"),
+                             ("nemesis.kinds = ['zz']", "partition"), ("final.that = 'n0.zz == 1'", "commit")):
+            (self.folder / "wrong.toml").write_text(f"version = 1\nname = 'a'\n{wrong}")
+            done = subprocess.run([program, "run", "wrong.toml"], cwd=self.folder, capture_output=True, text=True)
+            self.assertIn(shown, done.stderr)
+            self.assertNotRegex(done.stderr, hidden + "|late-mount|torn")
 
     def test_junit_has_a_case_for_each_scenario(self):
         cases = self.junit_of("run", "good.toml", "broken.toml", "<&\x01", status=2)

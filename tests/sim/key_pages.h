@@ -1,48 +1,20 @@
-// Lays out the two pages that list the words of the scenario language, and decides which page gets
-// each word: the manual's, or the one for contributors.
+// Lays out the two pages that list the words of the scenario language: the manual's, and the one
+// for contributors.
 #pragma once
 
 #include <doctest/doctest.h>
 #include <fmt/format.h>
 
 #include <filesystem>
-#include <map>
 #include <set>
 #include <string>
 
-#include "core/base/text.h"
+#include "sim/scenario/contributor_words.h"
 
 namespace vesper::sim::key_pages {
 
 inline constexpr const char* kManualFile = "apps/manual/reference/scenario-keys.md";
 inline constexpr const char* kKnobsFile = "sim/KNOBS.md";
-
-// By section: the words that serve only vesper's own tests, besides the knobs.
-inline const std::map<std::string, std::string> kForContributors{
-    {"`[cluster]`",
-     "append_entries_max append_bytes_max inflight_appends_max uncommitted_bytes_max "
-     "segment_bytes sessions_max session_numbers_max snapshot_bytes log_cache_bytes "
-     "snapshot_chunk_bytes turn_delay_max check_interval scrub_pairs "
-     "store_bytes_max slice_keys slice_pause memory_limit memory_step "
-     "memory_swing history_revisions revision_count_interval lease_checkpoint_interval "
-     "history_time_protects_watchers named form own_lines_differ fstab init join_timeout "
-     "listen_intervals version stored_format"},
-    {"`[[clients]]`", "stray users sessions twice follower_reads only"},
-    {"`[service]`",
-     "slow_readers boundary_testers operators token_seconds renews_tokens tokens_max bcrypt "
-     "passwordless_nodes converts_snapshots short_event_bytes requests_max stream_bytes "
-     "message_bytes keep_alive_window window_bytes call_slots only"},
-    {"`[network]`", "queue"},
-    {"`[final]`", "compare_with_dead"},
-    {"Actions",
-     "alter clone fail-sync impostor init late-mount lose-volume move raise-version replay stray "
-     "wrong-directory"},
-    {"Quantities",
-     "torn sessions base restored leased relayed room configuration joint checks differences "
-     "doubt version calls keep_alives denied redirects overdue retries repeated refused "
-     "follower_reads doubts repairs corrupted replayed queued_frames queue_overflows late_turns "
-     "clone_frames machine_moves"},
-};
 
 // Markdown text to which headings are added only once an item follows them.
 class Page {
@@ -101,14 +73,15 @@ class Pages {
  public:
   Pages(std::string of_manual, std::string of_knobs)
       : manual(kManualFile, std::move(of_manual)), knobs(kKnobsFile, std::move(of_knobs)) {
-    for (const auto& [section, words] : kForContributors) {
-      for (const std::string& word : split(words, ' ')) unplaced.emplace(section, word);
+    for (const auto& [section, words] : contributor_words()) {
+      for (const std::string& word : words) unplaced.emplace(section, word);
     }
   }
 
   // The page of the manual and that for contributors have the same section titles.
-  void begin_section(const std::string& title) {
-    section_ = title;
+  // `section` is the name that contributor_words() has for the section.
+  void begin_section(const std::string& title, std::string_view section = {}) {
+    section_ = section;
     manual.begin_section(title);
     knobs.begin_section(title);
   }
@@ -124,7 +97,7 @@ class Pages {
 
   Page manual;
   Page knobs;
-  std::set<std::pair<std::string, std::string>> unplaced;  // what is left of kForContributors
+  std::set<std::pair<std::string, std::string>> unplaced;  // what is left of contributor_words()
 
  private:
   std::string section_;

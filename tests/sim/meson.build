@@ -11,7 +11,7 @@ names = ['altered', 'blame', 'check_damage', 'check_lineages', 'check_members', 
          'planner', 'poor_service', 'random_steps', 'rewriter', 'same_failure', 'scenario_time',
          'scenario_meaning', 'scenario_properties', 'scenario_refusals', 'scenario_steps', 'serve_plan', 'service', 'shrink', 'sparse_bytes',
          'scenario_hunt', 'stability', 'store', 'thresholds', 'turns', 'waits', 'witnesses', 'world', 'world_nodes', 'machines',
-         'hunt_settings']
+         'hunt_settings', 'defaults', 'regions']
 sources = [playground_source, '../../apps/vesper-sim/hunt/jobs.cc', '../../apps/vesper-sim/report/result.cc',
            '../../apps/vesper-sim/watch.cc', '../../apps/interrupt.cc', '../storage/memory_disk.cc']
 foreach name : names

@@ -370,7 +370,7 @@ TEST_CASE("a seed's choices can be written out as fixed steps, which give the sa
 TEST_CASE("a link of the file may have all or rest as an end") {
   const Scenario sites = written::scenario(
       "link = [{from = ['n0', 'n1'], to = 'rest', delay = '30ms'}, {from = 'n4', to = 'all'}]");
-  CHECK(sites.links.size() == 2 * 3 + 4);
+  CHECK(world_config_of(sites).links.size() == 2 * 3 + 4);
 }
 
 TEST_CASE("a wrong repetition or nemesis is refused with its reason") {

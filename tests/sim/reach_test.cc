@@ -134,7 +134,7 @@ TEST_CASE("lists name the ends of links") {
   CHECK(run_text(kQuiet + cut).counts.faults == 2);
   const Scenario scenario =
       parsed("[[link]]\nfrom = ['n0', 'n1']\nto = ['n1', 'n2']\ndrop = 0.5\n" + cut);
-  CHECK(scenario.links.size() == 3);
+  CHECK(world_config_of(scenario).links.size() == 3);
   CHECK(parse_scenario(serialize_scenario(scenario), "x").value() == scenario);
   const auto shorter = with_fewer_ends(scenario.steps);
   REQUIRE(shorter.size() == 2);

@@ -56,7 +56,7 @@ constexpr char kKnobsIntroduction[] = R"(# Knobs, and other scenario keys for co
 
 This page lists the words of the scenario language that serve only vesper's own tests. It continues
 [the manual's list](../apps/manual/reference/scenario-keys.md), which explains the notation and has
-the keys that several actions share. `tests/sim/key_pages.h` decides which page gets a word.
+the keys that several actions share. `scenario/contributor_words.cc` decides which page gets a word.
 )";
 
 std::vector<std::string> names_in(std::string names) {
@@ -88,9 +88,10 @@ struct Pages : key_pages::Pages {
                          fmt::format(kKnobsIntroduction, kRegenerate)) {}
 
   // Checks that `list` and `listed` together have exactly the keys in `accepted`, which come from
-  // the parser. The pages describe `listed` elsewhere.
+  // the parser, besides those for contributors. The pages describe `listed` elsewhere.
   static void compare(const KeyList& list, const Names& accepted, Names listed = {}) {
     for (const Key& key : list.keys) listed.insert(key.name);
+    std::erase_if(listed, [&](const auto& name) { return is_for_contributors(list.table, name); });
     CHECK_MESSAGE(
         fmt::to_string(fmt::join(listed, " ")) == fmt::to_string(fmt::join(accepted, " ")),
         (std::string(list.table) + ": this generator and the parser have different keys"));
@@ -107,7 +108,7 @@ struct Pages : key_pages::Pages {
   // Adds a section for the table of `list`.
   void table(const std::string& paragraph, const KeyList& list, const Names& accepted,
              Names listed = {}) {
-    begin_section(fmt::format("`{}`", list.table));
+    begin_section(fmt::format("`{}`", list.table), list.table);
     keys(paragraph, list, accepted, std::move(listed));
   }
 
@@ -152,24 +153,26 @@ void add_top_level(Pages& pages) {
 
 void add_cluster(Pages& pages) {
   const KeyList knobs = cluster_keys(/*knobs=*/true);
-  Names names;
-  for (const Key& key : knobs.keys) names.insert(key.name);
-  pages.table("", cluster_keys(/*knobs=*/false), offered("[cluster]\nzz = 1"), names);
+  pages.table("", cluster_keys(/*knobs=*/false), offered("[cluster]\nzz = 1"));
   pages.knobs.begin_list(
       "[The knobs](../../../sim/INTERNALS.md#add-a-knob) set a node's internal sizes and waits. "
       "With 0, a knob has its production value:");
-  for (const Key& key : knobs.keys) pages.knobs.item(key.head(), key.meaning.substr(kKnob.size()));
+  for (const Key& key : knobs.keys)
+    pages.page_of(key.name).item(key.head(), key.meaning.substr(kKnob.size()));
 }
 
 void add_machines(Pages& pages) {
   const Scenario usual;
   pages.fields("[network]", "", usual.network);
   KeyList link{"[[link]]"};
-  link.add({"from", "the sender, or a list"}, {"n0, n1, ..., `all`, `rest`"}, true);
-  link.add({"to", "the receiver, or a list"}, {"n0, n1, ..., `all`, `rest`"}, true);
+  link.add({"between", "the two ends of both directions"}, {"two ends"});
+  link.add({"from", "instead: the senders of one direction"}, {"end"});
+  link.add({"to", "its receivers"}, {"end"});
   link.may({"lose", "numbers of lost messages, from 1"}, LinkOverride().lose);
-  pages.table("This table overrides any key of `[network]` for one direction.", link,
-              offered("link = [{from = 'n0', to = 'n1', zz = 1}]"), offered("network.zz = 1"));
+  pages.table(
+      "This table overrides any key of `[network]` for some links. An end is a node such as `n0`, "
+      "a region, `all`, `rest`, or a list of those.",
+      link, offered("link = [{from = 'n0', to = 'n1', zz = 1}]"), offered("network.zz = 1"));
   pages.fields("[disk]", "`[disk.n0]` overrides this table for one node.", usual.disk);
   pages.fields("[clock]", "`[clock.n0]` overrides this table for one node.", usual.clock);
   pages.fields("[cpu]", "`[cpu.n0]` overrides this table for one node.", usual.cpu);
@@ -397,7 +400,7 @@ void add_verbs(Page& page, std::string_view title, const std::vector<Key>& all) 
 }
 
 void add_actions(Pages& pages) {
-  pages.begin_section("Actions");
+  pages.begin_section("Actions", kActionWords);
   pages.manual.begin_list(
       "Each action has its own keys below it, and these shared keys in parentheses:");
   const std::vector<Key> all = add_shared_keys(pages.manual, false);
@@ -461,12 +464,12 @@ void add_inline_tables(Pages& pages) {
 }
 
 void add_quantities(Pages& pages) {
-  pages.begin_section("Quantities");
+  pages.begin_section("Quantities", kQuantityWords);
   pages.begin_list("A condition reads a field of a node as `n0.term` or `term(n0)`:");
-  for (const std::string& name : names_in(field_names()))
+  for (const std::string& name : field_names())
     pages.page_of(name).item('`' + name + '`', find_field(name)->meaning);
   pages.begin_list("A condition reads a counter of the whole run by its name:");
-  for (const std::string& name : names_in(counter_names()))
+  for (const std::string& name : counter_names())
     pages.page_of(name).item('`' + name + '`', find_counter(name)->meaning);
 }
 
@@ -499,7 +502,7 @@ TEST_CASE("scenario-keys.md and KNOBS.md describe every key that the parser acce
   add_inline_tables(pages);
 
   CHECK_MESSAGE(pages.unplaced.empty(),
-                fmt::format("kForContributors has unknown words: {}", pages.unplaced));
+                fmt::format("contributor_words() has unknown words: {}", pages.unplaced));
   check_file(pages.manual);
   check_file(pages.knobs);
 }

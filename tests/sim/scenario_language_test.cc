@@ -89,7 +89,7 @@ constexpr BadCase kBadCases[] = {
      "f:3:1: [[step]]: expected exactly one of the keys at, after, when, on_message"},
     {"[[step]]\nat = \"1s\"\n", "f:3:1: [[step]]: expected the key \"do\""},
     {"[[step]]\nat = \"1s\"\ndo = \"heel\"\n",
-     "f:5:6: [[step]]: do: \"heel\" is not an action (vesper-sim words lists all actions); did you "
+     "f:5:6: [[step]]: do: \"heel\" is not an action (vesper-sim words lists the actions); did you "
      "mean 'heal'?"},
     {"[[step]]\nat = \"1s\"\ndo = \"crash\"\n", "f:3:1: [[step]]: crash needs the key \"node\""},
     {"[[step]]\nat = \"1s\"\ndo = \"heal\"\nnode = \"n1\"\n",
@@ -110,9 +110,7 @@ constexpr BadCase kBadCases[] = {
      "f:4:22: [[step]].on_message: nth: expected a whole number from 1 to 1000000000"},
     {"[[step]]\nwhen = \"leader.comit >= 3\"\ndo = \"heal\"\n",
      "f:4:8: [[step]]: when: expected a field (term, commit, applied, last, durable, keys, role, "
-     "hash, leader, vote, up, torn, sessions, base, snapshot, restored, leased, relayed, full, "
-     "room, "
-     "configuration, members, voting, joint, checks, differences, doubt, sick, revision, "
+     "hash, leader, vote, up, snapshot, full, members, voting, sick, revision, "
      "compacted, leases), not \"comit\" (column 8 "
      "of "
      "the condition)"},

@@ -48,7 +48,7 @@ TEST_CASE("what has no deadline gets ten election timeouts after the last step")
   const RunResult result =
       run(kLateCrash + "expect = [{after = 'c', eventually = 'running == 5'}]");
   CHECK(result.violation == "expectation");
-  CHECK(result.at == at_ms(19'900));
+  CHECK(result.at == at_ms(15'900));
 }
 
 TEST_CASE("nothing waits for the end of a fault that is meant to last") {
@@ -56,7 +56,7 @@ TEST_CASE("nothing waits for the end of a fault that is meant to last") {
       run("step = [{name = 'c', at = '5s', do = 'crash', node = 'n0', for = '24h'}]\n"
           "expect = [{after = 'c', eventually = 'n0.up == 1'}]");
   CHECK(result.violation == "expectation");
-  CHECK(result.at == at_ms(15'000));
+  CHECK(result.at == at_ms(11'000));
 }
 
 TEST_CASE("the run ends soon after the last missing thing has happened") {

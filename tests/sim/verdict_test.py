@@ -80,6 +80,7 @@ IDLE = [
     twice(on("crash")),
     twice(on("wipe")),
     twice(on("pause")),
+    twice(on("unplug")),
     twice(on("slow", "delay='5ms'")),
     [on("crash"), *twice(on("restart"))],
     [on("pause"), *twice(on("resume"))],
@@ -222,7 +223,7 @@ class Verdicts(unittest.TestCase):
                 self.assertEqual(self.remarks(steps), [("no effect", len(steps) - 1)])
 
     def test_the_table_has_each_action_that_can_be_idle(self):
-        actions = set(re.findall(r"^([a-z-]+) +(?! |a named client|words)", self.sim("words"), re.MULTILINE))
+        actions = set(re.findall(r"^([a-z-]+) +(?! |a named client|words|for vesper)", self.sim("words", "--all"), re.MULTILINE))
         tried = {re.search("do='(.*?)'", steps[-1])[1] for steps in IDLE}
         self.assertEqual(actions - tried, {"put", "snapshot", "force-new-cluster", "lose-volume", "impostor", "init",
                                            "roll-back"})

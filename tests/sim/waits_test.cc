@@ -28,8 +28,9 @@ TEST_CASE("a knob scales its own wait and no other") {
   CHECK(!with_cluster("wait_idle = 301").ok());
 }
 
-TEST_CASE("a call has the timeout of a request unless it has its own") {
-  CHECK(config_with("request_timeout = '3s'").store.call_timeout == Duration::seconds(3));
+TEST_CASE("a call has the timeout of a request if its own is 0s") {
+  CHECK(config_with("request_timeout = '3s'\ncall_timeout = '0s'").store.call_timeout ==
+        Duration::seconds(3));
   CHECK(config_with("call_timeout = '9s'").store.call_timeout == Duration::seconds(9));
 }
 

@@ -26,7 +26,7 @@ REFUSING = SLOW.replace('"100ms"', '"600ms"').replace('do = "crash", node = "lea
 
 
 def figures_in(trace, end):
-    """The sorted latencies and the longest outage, in nanoseconds, by the definitions in the manual."""
+    """The sorted latencies of the successes, and the longest outage, in nanoseconds, by the definitions in the manual."""
     began, latencies, since, outage = {}, [], None, 0
     for seconds, nanoseconds, text in re.findall(r"(?m)^ *\d+ +(\d+)\.(\d{9})s (.*)", trace):
         now = int(seconds + nanoseconds)
@@ -36,6 +36,8 @@ def figures_in(trace, end):
             began[asked[1]] = now
             since = now if since is None else since
         elif ended := re.fullmatch(r"operation (\d+) (\S+).*", text):
+            if ended[2] == "follows":
+                continue
             start = began.pop(ended[1])
             if ended[2] == "success":
                 outage = max(outage, now - since if latencies else 0)
@@ -71,15 +73,40 @@ class WhatIf(unittest.TestCase):
         result = self.json("run", "a.toml")
         latencies, outage = figures_in(self.trace(), 8 * 10**9)
         self.assertEqual(result["latency"]["successes"], len(latencies))
-        for name, share in (("p50", 0.5), ("p99", 0.99), ("max", 1)):
-            self.assertEqual(round(result["latency"][name] * 1e6),
-                             latencies[math.ceil(share * len(latencies)) - 1] // 1000)
         self.assertEqual(round(result["outage"]["longest"] * 1e6), outage // 1000)
         self.assertGreater(result["outage"]["from"], 4.5)
+        # Without a crash nothing fails, and with so many clients at most one turn is skipped, which moves a rank.
+        calm = ("--set", "crash.do=note", "--set", "clients.count=10000")
+        result = self.json("run", "a.toml", *calm)
+        latencies, _ = figures_in(self.trace(*calm), 8 * 10**9)
+        for name, share in (("p50", 0.5), ("p99", 0.99), ("max", 1)):
+            rank = math.ceil(share * len(latencies))
+            self.assertIn(round(result["latency"][name] * 1e6), [each // 1000 for each in latencies[rank - 2:rank + 1]])
+
+    def test_a_healthy_cluster_serves_every_operation(self):
+        for tables in ("clients = [{ count = 4 }]", "clients = [{ count = 4, calls = true }, { expiring = true }]",
+                       "clients = [{ count = 4, stray = 1 }]\ncluster.spares = 2"):
+            with self.subTest(tables):
+                self.write(f'version = 1\nname = "healthy"\nduration = "3s"\n{tables}')
+                [row] = self.json("hunt", "a.toml", "--seeds", "1..10")["clients"]
+                self.assertEqual(row["successes"], row["operations"])
+                self.assertLess(row["p99"], 0.05)
+
+    def test_a_slower_disk_never_looks_faster(self):
+        for share_of_puts, clients in ((0.2, 8), (1, 8), (0.5, 1000)):
+            rows = self.json("hunt", "a.toml", "--seeds", "1..3", "--set", "crash.do=note", "--set", "final.progress=false",
+                             "--set", f"clients.put={share_of_puts}", "--set", f"clients.count={clients}",
+                             "--set", "slow.at=2s", "--set", "clients.timeout=2s",
+                             "--set", "slow.sync=1ms,100ms,1s,10s")["clients"]
+            for name in ("p50", "p99"):
+                self.assertEqual([row[name] for row in rows], sorted(row[name] for row in rows))
+            self.assertEqual(rows[-1]["p99"], 2)
 
     def test_refused_connections_are_an_outage(self):
         self.write(ALL_DOWN)
-        self.assertGreater(self.json("run", "a.toml")["outage"]["longest"], 2)
+        result = self.json("run", "a.toml")
+        self.assertGreater(result["outage"]["longest"], 2)
+        self.assertGreater(result["latency"]["failures"], 50)
 
     def test_conditions_compare_times(self):
         for table, status, said in (
@@ -96,7 +123,8 @@ class WhatIf(unittest.TestCase):
         self.write('version = 1\nname = "idle"\nexpect = [{ always = "outage < 1s" }]')
         self.assertIn("never measured", self.sim("run", "a.toml", status=3))
         self.write(REFUSING.replace("600ms", "2s") + '[[expect]]\nafter = "slow"\nalways = "latency.p99 < 100ms"')
-        self.assertIn("never measured", self.sim("run", "a.toml", status=3))
+        self.assertRegex(self.sim("run", "a.toml", status=1), r"latency.p99 is 80\d\.\d+ms")
+        self.assertIn("never measured", self.sim("run", "a.toml", "--set", "expect.always=latency.p99 < 9s", status=3))
         self.write('version = 1\nname = "idle"\n')
         self.assertIn("never measured", self.sim("run", "a.toml", "--set", "final.that=latency.max < 1s", status=3))
 

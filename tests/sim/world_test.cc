@@ -123,7 +123,7 @@ TEST_CASE("the same seed and calls give the same hash, another seed gives anothe
 TEST_CASE("one run has the same hash with every compiler") {
   // Any change in what nodes do or what the world draws changes this value. Then every stored seed
   // gives a different run.
-  CHECK(hash_of_troubled_run(20261123) == 15644520648162440891ULL);
+  CHECK(hash_of_troubled_run(20261123) == 14058083910277459896ULL);
 }
 
 TEST_CASE("a call that changes something changes the hash, and counts as a fault") {

@@ -92,7 +92,10 @@ class Member final : node::Clock, node::Network, node::Clients, node::Observer {
 
  public:
   MemoryDisk disk;
-  node::Node node{{.id = NodeId(1), .cluster_size = 3, .wal = {.segment_bytes = kSegmentBytesMin}},
+  node::Node node{{.id = NodeId(1),
+                   .cluster_size = 3,
+                   .wal = {.segment_bytes = kSegmentBytesMin},
+                   .check_interval = Duration()},
                   {*this, *this, disk, *this, *this, Random(1)}};
 };
 

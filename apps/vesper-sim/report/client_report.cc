@@ -4,7 +4,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <ranges>
 
 #include "apps/vesper-sim/report/verdict_lines.h"
 #include "core/base/text.h"
@@ -17,9 +16,8 @@ namespace {
 
 using OptionalTime = std::optional<Duration>;
 
-OptionalTime median_time(const std::map<Duration, std::uint64_t>& times) {
-  const std::uint64_t all =
-      std::ranges::fold_left(times | std::views::values, std::uint64_t{0}, std::plus());
+// A seed without a time counts as the slowest: none of its operations has ended.
+OptionalTime median_time(const std::map<Duration, std::uint64_t>& times, std::uint64_t all) {
   std::uint64_t passed = 0;
   for (const auto& [time, seeds] : times) {
     passed += seeds;
@@ -48,17 +46,18 @@ std::string mean_of(std::uint64_t sum, std::uint64_t count) {
 
 std::string clients_line(const sim::RunResult& result) {
   if (!result.clients) return {};
-  const auto& [successes, p50, p99, max, outage, failures] = *result.clients;
-  if (successes == 0) return "clients: no operation succeeded\n";
+  const auto& [successes, p50, p99, max, outage, failures, measured] = *result.clients;
+  if (measured == 0) return "clients: no operation succeeded\n";
   return fmt::format(
       "clients: {} succeeded, latency p50={} p99={} max={}, longest outage {} from {}s\n",
-      sim::share_text(successes, successes + failures), time_cell(p50), time_cell(p99),
-      time_cell(max), time_cell(outage.length()), seconds_text(outage.from));
+      successes == 0 ? "no operation" : sim::share_text(successes, successes + failures),
+      time_cell(p50), time_cell(p99), time_cell(max), time_cell(outage.length()),
+      seconds_text(outage.from));
 }
 
 void add_clients(const sim::RunResult& result, JsonObject& json) {
   const sim::ClientFigures figures = result.clients.value_or(sim::ClientFigures());
-  if (figures.successes == 0) {
+  if (figures.measured == 0) {
     json.add("latency", seconds_json({}));
   } else {
     json.object("latency").add("successes", figures.successes).add("failures", figures.failures);
@@ -77,13 +76,14 @@ void ClientReport::add(std::size_t run, const sim::RunResult& result) {
   if (plan_.is_failure(result)) ++row.failures;
   row.elections += result.marks["checked: election"];
   if (!result.clients) return;
+  ++row.seeds_with_clients;
   const Duration outage = result.clients->longest_outage.length();
   const OptionalTime longest = longest_time(row.outages);
   if (outage > longest || (outage == longest && run < row.worst_run)) row.worst_run = run;
   ++row.outages[outage];
   row.served += result.clients->successes;
   row.ended += result.clients->successes + result.clients->failures;
-  if (result.clients->successes == 0) return;
+  if (result.clients->measured == 0) return;
   ++row.p50[result.clients->p50];
   ++row.p99[result.clients->p99];
 }
@@ -111,9 +111,10 @@ std::string ClientReport::text() const {
     return fmt::format(
         "clients: {} succeeded, latency p50={} p99={} in the median seed, longest outage {} in "
         "seed {}\n",
-        sim::share_text(row.served, row.ended), time_cell(median_time(row.p50)),
-        time_cell(median_time(row.p99)), time_cell(longest_time(row.outages)),
-        plan_.seed_of(row.worst_run));
+        sim::share_text(row.served, row.ended),
+        time_cell(median_time(row.p50, row.seeds_with_clients)),
+        time_cell(median_time(row.p99, row.seeds_with_clients)),
+        time_cell(longest_time(row.outages)), plan_.seed_of(row.worst_run));
   }
   std::size_t width = 5;
   for (const auto& [group, row] : rows_) width = std::max(width, label_of(group).size());
@@ -126,8 +127,10 @@ std::string ClientReport::text() const {
     }
     table += fmt::format(kRow, label_of(group), width, row.seeds, row.failures,
                          mean_of(row.elections, row.seeds), sim::share_text(row.served, row.ended),
-                         time_cell(median_time(row.p50)), time_cell(median_time(row.p99)),
-                         time_cell(median_time(row.outages)), time_cell(longest_time(row.outages)));
+                         time_cell(median_time(row.p50, row.seeds_with_clients)),
+                         time_cell(median_time(row.p99, row.seeds_with_clients)),
+                         time_cell(median_time(row.outages, row.seeds_with_clients)),
+                         time_cell(longest_time(row.outages)));
   }
   return table;
 }
@@ -140,9 +143,9 @@ void ClientReport::add_to(JsonObject& json) const {
     json.add("seeds", row.seeds).add("failures", row.failures);
     json.add("elections", RawJson{mean_of(row.elections, row.seeds)});
     json.add("operations", row.ended).add("successes", row.served);
-    json.add("p50", seconds_json(median_time(row.p50)));
-    json.add("p99", seconds_json(median_time(row.p99)));
-    json.add("outage", seconds_json(median_time(row.outages)));
+    json.add("p50", seconds_json(median_time(row.p50, row.seeds_with_clients)));
+    json.add("p99", seconds_json(median_time(row.p99, row.seeds_with_clients)));
+    json.add("outage", seconds_json(median_time(row.outages, row.seeds_with_clients)));
     json.add("longest_outage", seconds_json(longest_time(row.outages))).end();
   }
   json.end();

@@ -32,6 +32,7 @@ class ClientReport {
   using Times = std::map<Duration, std::uint64_t>;  // how many seeds have had each time
   struct Row {
     std::uint64_t seeds = 0;
+    std::uint64_t seeds_with_clients = 0;
     std::uint64_t failures = 0;
     std::uint64_t elections = 0;
     std::uint64_t served = 0;  // operations

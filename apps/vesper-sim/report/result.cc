@@ -28,6 +28,7 @@ void add_result(const sim::RunResult& result, JsonObject& json) {
   if (const auto& clients = result.clients) {
     json.add("successes", clients->successes).add("p50", clients->p50.nanoseconds());
     json.add("p99", clients->p99.nanoseconds()).add("unserved", clients->failures);
+    json.add("measured", clients->measured);
     json.add("outage", clients->longest_outage.length().nanoseconds());
   }
   if (!result.remarks.empty()) add_remarks(result, json);
@@ -78,7 +79,8 @@ sim::RunResult read_result(JsonMembers& in) {
                       .p50 = time("p50"),
                       .p99 = time("p99"),
                       .longest_outage = {.to = Instant() + time("outage")},
-                      .failures = in.number("unserved")};
+                      .failures = in.number("unserved"),
+                      .measured = in.number("measured")};
   }
   if (in.has("remarks")) {
     for (const auto& each : in.list("remarks", "a list of remarks")) {

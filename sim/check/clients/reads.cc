@@ -98,6 +98,14 @@ void ReadChecker::on_invoke(Instant at, const Operation& operation) {
                     .is_get = operation.kind == OperationKind::kGet});
 }
 
+// The node that answers must confirm its leadership after it has got the request.
+void ReadChecker::on_redirect(Instant at, OperationId id, NodeId node) {
+  Asked& asked = asked_[id.value() - first_asked_];
+  asked.node = node;
+  asked.invoked = at;
+  asked.newest = newest_;
+}
+
 void ReadChecker::on_answer(Instant at, OperationId id, const node::Answer& answer) {
   const Asked get = asked_[id.value() - first_asked_];
   const bool is_read = get.is_get && is_done(answer);

@@ -36,6 +36,7 @@ class ReadChecker final : public Checker {
       newest_ = {event.view.id, event.view.term, at};
   }
   void on_invoke(Instant at, const Operation& operation) override;
+  void on_redirect(Instant at, OperationId id, NodeId node) override;
   void on_answer(Instant at, OperationId id, const node::Answer& answer) override;
   void on_give_up(Instant, OperationId id) override { end(id); }
   void on_submitted(Instant at, NodeId node, RequestId id, const node::Request& request,

@@ -43,6 +43,7 @@ class Marker final : public WorldObserver {
                     OperationId operation) override;
   void on_invoke(Instant, const Operation&) override { ++open_operations_; }
   void on_answer(Instant at, OperationId id, const node::Answer& answer) override;
+  void on_redirect(Instant, OperationId, NodeId) override { marks_.hit("answer: redirect"); }
   void on_give_up(Instant, OperationId) override { --open_operations_; }
   void on_fault(Instant at, const Fault& fault) override;
   void on_disk_error(Instant at, NodeId node, DiskOperation operation) override;

@@ -47,6 +47,7 @@ Clauses state_of(const Scene& scene, Ends ends) {
   const MachineId source = world.machine_id(from);
   const MachineId destination = world.machine_id(to);
   const Chronicle::Link& times = scene.chronicle.link(from, to);
+  if (network.is_unplugged(source) || network.is_unplugged(destination)) return {"unplugged"};
   if (!network.passes(source, destination)) {
     const std::optional<Instant> cut = times.cut && times.partitioned
                                            ? std::min(times.cut, times.partitioned)

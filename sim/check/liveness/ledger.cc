@@ -11,6 +11,10 @@ bool changes_links(const Fault& fault) {
   if (const auto* network = std::get_if<NetworkFault>(&fault)) {
     return network->kind != NetworkFault::Kind::kReleased;
   }
+  if (const auto* process = std::get_if<ProcessFault>(&fault)) {
+    using enum ProcessFault::Kind;
+    return process->kind == kUnplugged || process->kind == kPluggedIn;
+  }
   const auto* link = std::get_if<LinkFault>(&fault);
   if (link == nullptr) return std::holds_alternative<Partition>(fault);
   return link->kind != LinkFault::Kind::kReplayed && link->kind != LinkFault::Kind::kStray;

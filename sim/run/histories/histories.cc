@@ -27,8 +27,8 @@ Histories::Histories(const HistoryChecks::Setup& setup, bool may_branch)
       hears_any<&Of::on_world, &Of::on_directory_restored, &Of::on_pause, &Of::on_request_taken,
                 &Of::on_disk_error, &Of::on_clock_stopped, &Of::on_client_turn, &Of::on_call_step,
                 &Of::on_client_step, &Of::on_reply, &Of::on_store_change, &Of::on_note,
-                &Of::on_event_end, &Of::on_renamed, &Of::on_volume, &Of::on_swapped>(
-          first.observers);
+                &Of::on_event_end, &Of::on_renamed, &Of::on_volume, &Of::on_swapped,
+                &Of::on_skipped_turn, &Of::on_refused_connection>(first.observers);
   VESPER_CHECK(!misses_calls);
 }
 

@@ -152,6 +152,9 @@ class Histories final : public WorldObserver {
   void on_retry(Instant at, OperationId id, NodeId node) override {
     operations_.on_retry(at, id, node);
   }
+  void on_redirect(Instant at, OperationId id, NodeId node) override {
+    operations_.on_redirect(at, id, node);
+  }
   void on_register(Instant at, ClientId client, NodeId node) override {
     operations_.on_register(at, client, node);
   }

@@ -55,6 +55,12 @@ void OperationRouter::on_retry(Instant at, OperationId id, NodeId node) {
   for (const Observers* const each : histories_) each->tell<&WorldObserver::on_retry>(at, id, node);
 }
 
+void OperationRouter::on_redirect(Instant at, OperationId id, NodeId node) {
+  find(id)->operation.node = node;
+  for (const Observers* const each : histories_)
+    each->tell<&WorldObserver::on_redirect>(at, id, node);
+}
+
 void OperationRouter::on_register(Instant at, ClientId client, NodeId node) {
   ++registrations_;
   for (const Observers* const each : histories_)

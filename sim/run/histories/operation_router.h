@@ -25,6 +25,7 @@ class OperationRouter {
   // The clients' events, which WorldObserver describes. Each is passed on to all histories.
   void on_invoke(Instant at, const Operation& operation);
   void on_retry(Instant at, OperationId id, NodeId node);
+  void on_redirect(Instant at, OperationId id, NodeId node);
   void on_register(Instant at, ClientId client, NodeId node);
   void on_answer(Instant at, OperationId id, const node::Answer& answer);
   void on_give_up(Instant at, OperationId id);

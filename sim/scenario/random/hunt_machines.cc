@@ -14,8 +14,7 @@ struct Timeouts {
   std::uint64_t request;
   std::uint64_t call;
 };
-// The defaults of vesperd with an ip list, and with etcd's flags.
-constexpr Timeouts kOwnDefaults{50, 300, 600, 800, 7000};
+// The defaults of vesperd with etcd's flags.
 constexpr Timeouts kEtcdDefaults{100, 1000, 2000, 2000, 7000};
 
 Timeouts any_timeouts(Dice& draws) {
@@ -30,7 +29,10 @@ Timeouts any_timeouts(Dice& draws) {
 
 void draw_timeouts(Dice& draws, ClusterSpec& cluster) {
   Timeouts chosen = any_timeouts(draws);
-  if (draws.percent(15)) chosen = draws.percent(75) ? kOwnDefaults : kEtcdDefaults;
+  if (draws.percent(15)) {
+    if (draws.percent(75)) return;  // keeps the defaults of vesperd with an ip list
+    chosen = kEtcdDefaults;
+  }
   cluster.heartbeat_interval = ms(chosen.heartbeat);
   cluster.election_timeout_min = ms(chosen.election_min);
   cluster.election_timeout_max = ms(chosen.election_max);
@@ -52,7 +54,7 @@ ClusterSpec draw_cluster(Dice& draws) {
   cluster.segment_bytes = draws.one_of({16 * 1024, 16 * 1024, 16 * 1024, 256 * 1024});
   if (draws.percent(40)) cluster.turn_delay_max = us(draws.between(10, 4000));
   cluster.named = draws.percent(20);
-  if (draws.percent(40)) cluster.check_interval = ms(draws.between(200, 2'000));
+  cluster.check_interval = draws.percent(40) ? ms(draws.between(200, 2'000)) : Duration();
   // With small slices the memory scrub is slow, so writes change keys that it has already checked.
   cluster.scrub_pairs = draws.one_of({1, 2, 256});
   if (draws.percent(25)) cluster.store.lease_checkpoint_interval = ms(draws.between(200, 3000));

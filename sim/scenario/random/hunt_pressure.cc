@@ -22,6 +22,7 @@ void lift_other_limits(Dice& draws, Scenario& scenario) {
   cluster = {.nodes = std::min<std::uint64_t>(cluster.nodes.value(), 5),
              .spares = cluster.spares,
              .election_timeout_min = ms(draws.between(500, 700)),
+             .election_timeout_max = ms(1000),
              .heartbeat_interval = ms(100),
              .request_timeout = ms(draws.between(1500, 4000)),
              .call_timeout = ms(draws.between(1500, 7000)),

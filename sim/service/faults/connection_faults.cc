@@ -38,7 +38,16 @@ bool waits_for_reply(const Injector::Hit& hit) {
 // --- Holding and losing ---
 
 bool Connection::is_silent() const {
-  return is_lost_ || up_.holds.contains(kAllCalls) || !faults_.connects(client_, member_);
+  return is_lost_ || up_.holds.contains(kAllCalls) || !faults_.connects(client_, member_) ||
+         !path_of(up_).passes(cluster_.world);
+}
+
+void Connection::retransmit(const Direction& way, Injector::Then release) {
+  constexpr Duration kRetransmissionTimeout = Duration::milliseconds(200);  // TCP's least in Linux
+  cluster_.world.after(kRetransmissionTimeout, [self = shared_from_this(), &way,
+                                                release = std::move(release)] {
+    self->path_of(way).passes(self->cluster_.world) ? release() : self->retransmit(way, release);
+  });
 }
 
 bool Connection::is_blocked(Direction& way, std::uint64_t id) {
@@ -56,6 +65,8 @@ bool Connection::is_blocked(Direction& way, std::uint64_t id) {
       faults_.wait({}, hold(way, kAllCalls), ends(kClog));
     }
   }
+  if (!path_of(way).passes(cluster_.world) && !way.holds.contains(kAllCalls))
+    retransmit(way, hold(way, kAllCalls));
   return is_lost_ || way.holds.contains(kAllCalls) || way.holds.contains(id);
 }
 
