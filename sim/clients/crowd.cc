@@ -159,7 +159,9 @@ std::uint32_t Crowd::next_operation(std::uint32_t client_index) {
   operation.kind = is_put ? OperationKind::kPut : OperationKind::kGet;
   operation.value = is_put ? next_value(client_index) : std::string();
   if (what.chance_ppm(crowd.stray.value().per_million)) {
-    operation.node = NodeId(static_cast<std::uint32_t>(what.below(nodes_)));
+    const NodeId other(static_cast<std::uint32_t>(what.below(nodes_)));
+    // A client that knows a leader does not leave it for a machine that answers nobody.
+    if (ClientPath{crowd.region, other}.passes(world_)) operation.node = other;
   }
   // Drawn last, so that follower reads do not change the other draws of an operation.
   operation.at_follower = !is_put && what.chance_ppm(crowd.follower_reads.value().per_million);

@@ -83,10 +83,10 @@ TEST_CASE("clients share the partitions of their region") {
 }
 
 TEST_CASE("an unplugged machine refuses nothing, even if its process is down") {
-  for (const char* const kind : {"put = 1", "expiring = true"}) {
+  for (const char* const kind : {"put = 0, follower_reads = 1", "expiring = true"}) {
     const auto longest_wait = [&](const char* fault) {
       return figures_of(written::scenario(fmt::format(
-                            "clients = [{{{}, stray = 1}}]\n"
+                            "clients = [{{{}}}]\n"
                             "step = [{{at = '2s', do = '{}', node = 'follower[0]', as = 'gone'}},\n"
                             "        {{after = '0s', do = 'crash', node = 'gone'}}]",
                             kind, fault)))

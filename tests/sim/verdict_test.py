@@ -223,7 +223,8 @@ class Verdicts(unittest.TestCase):
                 self.assertEqual(self.remarks(steps), [("no effect", len(steps) - 1)])
 
     def test_the_table_has_each_action_that_can_be_idle(self):
-        actions = set(re.findall(r"^([a-z-]+) +(?! |a named client|words|for vesper)", self.sim("words", "--all"), re.MULTILINE))
+        listed = self.sim("words", "--all").partition("\n\n")[0]
+        actions = set(re.findall(r"^([a-z-]+) +(?! |a named client)", listed, re.MULTILINE))
         tried = {re.search("do='(.*?)'", steps[-1])[1] for steps in IDLE}
         self.assertEqual(actions - tried, {"put", "snapshot", "force-new-cluster", "lose-volume", "impostor", "init",
                                            "roll-back"})

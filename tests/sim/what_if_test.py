@@ -26,7 +26,7 @@ REFUSING = SLOW.replace('"100ms"', '"600ms"').replace('do = "crash", node = "lea
 
 
 def figures_in(trace, end):
-    """The sorted latencies of the successes, and the longest outage, in nanoseconds, by the definitions in the manual."""
+    """The sorted latencies of the successes, and the longest outage, in nanoseconds."""
     began, latencies, since, outage = {}, [], None, 0
     for seconds, nanoseconds, text in re.findall(r"(?m)^ *\d+ +(\d+)\.(\d{9})s (.*)", trace):
         now = int(seconds + nanoseconds)
@@ -94,10 +94,10 @@ class WhatIf(unittest.TestCase):
 
     def test_a_slower_disk_never_looks_faster(self):
         for share_of_puts, clients in ((0.2, 8), (1, 8), (0.5, 1000)):
-            rows = self.json("hunt", "a.toml", "--seeds", "1..3", "--set", "crash.do=note", "--set", "final.progress=false",
+            rows = self.json("hunt", "a.toml", "--seeds", "1..3", "--set", "crash.do=note",
                              "--set", f"clients.put={share_of_puts}", "--set", f"clients.count={clients}",
                              "--set", "slow.at=2s", "--set", "clients.timeout=2s",
-                             "--set", "slow.sync=1ms,100ms,1s,10s")["clients"]
+                             "--set", "final.progress=false", "--set", "slow.sync=1ms,100ms,1s,10s")["clients"]
             for name in ("p50", "p99"):
                 self.assertEqual([row[name] for row in rows], sorted(row[name] for row in rows))
             self.assertEqual(rows[-1]["p99"], 2)
