@@ -57,7 +57,7 @@ def every_metric_exists(programs):
 
 
 def every_action_of_scenarios_exists(programs):
-    offered = re.findall(r"^[\w-]+", must([programs.vesper_sim, "words"]), re.MULTILINE)
+    offered = re.findall(r"^[\w-]+", must([programs.vesper_sim, "words", "--all"]), re.MULTILINE)
     for _, names in released("actions"):
         check_equal(names - set(offered), set(), "lost actions")
 

@@ -165,14 +165,14 @@ void add_machines(Pages& pages) {
   const Scenario usual;
   pages.fields("[network]", "", usual.network);
   KeyList link{"[[link]]"};
-  link.add({"between", "the two ends of both directions"}, {"two ends"});
-  link.add({"from", "instead: the senders of one direction"}, {"end"});
-  link.add({"to", "its receivers"}, {"end"});
+  link.add({"between", "the two ends of both directions"}, {"two ends, each as `from`"});
+  link.add({"from", "instead: the senders of one direction"},
+           {"n0, n1, ..., a region, `all`, `rest`"});
+  link.add({"to", "its receivers"}, {"as `from`"});
   link.may({"lose", "numbers of lost messages, from 1"}, LinkOverride().lose);
-  pages.table(
-      "This table overrides any key of `[network]` for some links. An end is a node such as `n0`, "
-      "a region, `all`, `rest`, or a list of those.",
-      link, offered("link = [{from = 'n0', to = 'n1', zz = 1}]"), offered("network.zz = 1"));
+  pages.table("This table overrides any key of `[network]` for some links. An end may be a list.",
+              link, offered("link = [{from = 'n0', to = 'n1', zz = 1}]"),
+              offered("network.zz = 1"));
   pages.fields("[disk]", "`[disk.n0]` overrides this table for one node.", usual.disk);
   pages.fields("[clock]", "`[clock.n0]` overrides this table for one node.", usual.clock);
   pages.fields("[cpu]", "`[cpu.n0]` overrides this table for one node.", usual.cpu);
