@@ -95,11 +95,6 @@ void TimelineGroups::judge_stop(NodeId node, const FaultLedger::Stop& stop, bool
   const bool was_in_quorum = std::ranges::any_of(
       groups(), [&](const Group& each) { return has_quorum(each, before, node); });
   const bool has_run = configurations_.erase(node) == 1;
-  // The first such stop is judged below. The directory records it, so each later start refuses.
-  if (stop.reason.code == ErrorCode::kMismatch) {
-    if (!has_run && superseded_.contains(own)) return;
-    if (has_run) superseded_.insert(own);
-  }
   if (own == nullptr || (stop.reason.code == ErrorCode::kRemoved ? was_removed(*own)
                                                                  : is_explained || own->is_damaged))
     return;

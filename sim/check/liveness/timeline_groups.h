@@ -55,8 +55,6 @@ class TimelineGroups final : public Checker {
   std::map<NodeId, raft::Configuration> configurations_;  // for each running node
   std::set<const Directory*> have_applied_;
   std::set<const Directory*> exposed_;  // directories that have heard from another restore
-  // Directories whose node has stopped because another cluster has taken its place.
-  std::set<const Directory*> superseded_;
   // For each removed node, the directories that have seen its removal.
   std::multimap<NodeId, const Directory*> removals_;
   // The data directories of nodes that may rightly refuse a peer, and so count in no group. Such a
