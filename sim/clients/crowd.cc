@@ -19,7 +19,7 @@ constexpr std::int64_t kKilosecond = 1'000'000'000'000;  // ns
 constexpr std::uint64_t kGaps = 1;
 // So many clients share an address, and so their sessions have the same owner.
 constexpr std::uint32_t kClientsAtOneAddress = 3;
-// As in Go's HTTP client.
+// An operation fails after so many redirects, because two nodes may name each other as the leader.
 constexpr std::uint64_t kRedirectsMax = 10;
 
 // The number for the draws of a request's way. Each redirect leads to new draws.

@@ -124,7 +124,7 @@ class Picture final : public OperationLog {
   // What the picture has last seen of a node. The thinned part records only some of these states.
   struct Seen {
     const node::Node* node = nullptr;  // while it is up
-    // Its log: the last entry, and where each term begins. No last entry: not seen yet.
+    // The node's last entry, and where each term begins in its log. Both are empty at first.
     std::optional<Index> last;
     std::map<Index, Term> terms;
     std::optional<Index> log_changed_from;              // since the last record of the log

@@ -24,7 +24,7 @@ Duration percentile_of(std::vector<Duration>& times, std::size_t percent) {
   return *nth;
 }
 
-// As in the steps of its calls, if it makes any.
+// The name of a client of [[clients]], equal to CallStep::client in that client's calls.
 std::string client_name(std::uint64_t id) {
   return 'c' + std::to_string(id);
 }

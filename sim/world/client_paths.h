@@ -18,8 +18,8 @@ struct ClientPath {
   // False if the node is unplugged, or if no machine of the client's region has a link to it that
   // is neither cut, partitioned nor clogged.
   bool passes(const World& world) const;
-  // That of the whole network within the region, and otherwise that of the region's fastest link to
-  // the node. Requires: the client has a region.
+  // The delay of [network] if the node is in the client's region, and otherwise the delay of that
+  // region's fastest link to the node. Requires: the client has a region.
   const DelaySpec& delay(const World& world) const;
 };
 
