@@ -20,7 +20,8 @@ node_lib = static_library('vesper_node',
   # Flow control, and the health of a node's disk and leader.
   'node/flow/admission.cc', 'node/flow/disk_budget.cc', 'node/flow/disk_health.cc', 'node/flow/disk_limits.cc',
   'node/flow/fair_queue.cc', 'node/flow/memory_budget.cc', 'node/flow/write_window.cc', 'node/health/commit_latency.cc',
-  'node/health/health.cc', 'node/health/speed_check.cc', 'node/health/succession.cc', 'node/health/uplink.cc',
+  'node/health/health.cc', 'node/health/role_reporter.cc', 'node/health/speed_check.cc', 'node/health/succession.cc',
+  'node/health/uplink.cc',
   # The requests of clients.
   'node/driver/auto_compactor.cc', 'node/driver/backups.cc', 'node/driver/forwards.cc', 'node/driver/keep_alives.cc',
   'node/driver/lease_timers.cc', 'node/driver/reads.cc', 'node/driver/watches.cc', 'node/driver/writes.cc',

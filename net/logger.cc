@@ -53,7 +53,7 @@ constexpr EventLine kEventLines[] = {
     {"waiting", LogLevel::kInfo, "waiting "},
     {"formed", LogLevel::kInfo, "cluster {cluster:016x} formed: "},
     {"recovered", LogLevel::kInfo, "recovered: "},
-    {"role", LogLevel::kInfo, "{role}"},
+    {"role", LogLevel::kInfo, "{role}: "},
     {"hands_over", LogLevel::kInfo, "leadership transfer "},
     {"hand_over_failed", LogLevel::kInfo, "leadership transfer "},
     {"members", LogLevel::kInfo, "members of entry {configuration}: "},
@@ -67,7 +67,8 @@ constexpr EventLine kEventLines[] = {
     {"disk_has_room", LogLevel::kWarning, "the disk "},
     {"compaction", LogLevel::kInfo, "compacts "},
     {"refuses", LogLevel::kInfo, "refuses "},
-    {"replacement", LogLevel::kWarning, "the automatic replacement "}};
+    {"replacement", LogLevel::kWarning, "the automatic replacement "},
+    {"paused", LogLevel::kWarning, "this node did not run "}};
 static_assert(std::size(kEventLines) == std::variant_size_v<node::EventBody::variant>);
 
 // Ignores errors: there is nowhere to report them.

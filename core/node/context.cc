@@ -45,8 +45,10 @@ const NodeView& Context::view() {
 }
 
 void Context::emit(EventBody body) {
-  if (const auto* handover = std::get_if<HandsOver>(&body); handover && handover->why)
-    ++reasons_.handovers.at(static_cast<std::size_t>(*handover->why));
+  if (const auto* handover = std::get_if<HandsOver>(&body)) {
+    handover_ = *handover;
+    if (handover->why) ++reasons_.handovers.at(static_cast<std::size_t>(*handover->why));
+  }
   if (const auto* snapshot = std::get_if<HasSnapshot>(&body))
     ++reasons_.snapshots.at(static_cast<std::size_t>(snapshot->why));
   environment_.observer.on_event({std::move(body), view()});

@@ -49,6 +49,8 @@ class Context final : public FrameSink, public Reporter {
   Answers& answers() { return answers_; }
   Outbox& outbox() { return outbox_; }
   const ReasonCounts& reasons() const { return reasons_; }
+  // The last leadership transfer that this node has begun.
+  const std::optional<HandsOver>& handover() const { return handover_; }
   bool stopped() const { return stop_reason_.has_value(); }
   // Requires: stopped().
   const Error& stop_reason() const { return *stop_reason_; }
@@ -78,6 +80,7 @@ class Context final : public FrameSink, public Reporter {
   Outbox outbox_{environment_.network};
   std::optional<Error> stop_reason_;
   ReasonCounts reasons_;
+  std::optional<HandsOver> handover_;
   Instant refusal_reported_at_;
   std::optional<Instant> last_ignored_;
   std::uint64_t ignored_ = 0;

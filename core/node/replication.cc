@@ -100,7 +100,6 @@ Replication::Replication(Context& context, AppliedState& state, StoredState& sto
       guard_({raft_, state_.machine}, stored.term_starts),
       fork_alarm_({raft_, wal_, state_.machine, context}),
       cold_start_({raft_, context}, cold_start_wait(config_, format()), context.now()),
-      reported_{.role = Role::kFollower, .term = raft_.term(), .leader = {}},
       reported_snapshot_(state_.applied),
       counts_{.torn_tails = stored.log.torn_tails} {
   raft_.resume(doubt_ ? Index() : std::min(stored.log.commit.index, raft_.log().last_index()));
@@ -260,7 +259,7 @@ void Replication::take(RequestId id, const MoveLeader& request) {
     return context_.answers().add(id, Impossible{.why = begun.error().message});
   }
   waiters_.add(Pending::kTransfer, id, now + config_.request_timeout);
-  context_.emit(HandsOver{*raft::transfer_target(raft_)});
+  context_.emit(HandsOver{.to = *raft::transfer_target(raft_), .is_stopping = request.is_stopping});
 }
 
 void Replication::follow_transfer() {
@@ -416,16 +415,9 @@ void Replication::evict_entries(Instant now) {
 void Replication::conclude(Instant now) {
   members_.speak(now);
   pacing_.end_turn(raft_, now);
-  report_role();
+  roles_.end_turn(now);
   if (fatal_) return context_.stop(*fatal_);
   members_.stop_if_removed();
-}
-
-void Replication::report_role() {
-  const Reported current{role_of(raft_), raft_.term(), raft_.leader()};
-  if (current == reported_) return;
-  reported_ = current;
-  context_.emit(RoleChanged());
 }
 
 // The note keeps the node from starting again: after a restart, the node might not know that its

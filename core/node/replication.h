@@ -8,6 +8,7 @@
 #include "core/node/flow/admission.h"
 #include "core/node/flow/disk_limits.h"
 #include "core/node/health/health.h"
+#include "core/node/health/role_reporter.h"
 #include "core/node/log/consistency.h"
 #include "core/node/log/freshness.h"
 #include "core/node/log/held_messages.h"
@@ -122,7 +123,6 @@ class Replication {
   void flush_log(Instant now);
   void evict_entries(Instant now);
   void follow_transfer();
-  void report_role();
   void look_at_machine(NodeView& view) const;
   bool waits_for_snapshot() const {
     return intake_.is_reloading() || snapshots_.is_behind(2 * wal_.options().cache_bytes);
@@ -137,13 +137,6 @@ class Replication {
   void step(raft::Message& message);
   void begin_fork(NodeId leader);
 
-  // What the observer was last told: only changes are reported.
-  struct Reported {
-    Role role = Role::kFollower;
-    Term term;
-    std::optional<NodeId> leader;
-    bool operator==(const Reported&) const = default;
-  };
   // Counted since start-up, for the view.
   struct Counts {
     std::uint64_t torn_tails = 0;  // incomplete WAL writes that were truncated at start-up
@@ -180,7 +173,7 @@ class Replication {
   ColdStart cold_start_;
   std::optional<Error> fatal_;         // if set, the node stops at the end of this turn
   std::uint64_t observed_ticket_ = 0;  // the last log batch reported to the observer
-  Reported reported_;
+  RoleReporter roles_{{raft_, context_.handover(), context_}};
   Index reported_snapshot_;
   Counts counts_;
   std::vector<std::byte> scratch_;

@@ -37,6 +37,7 @@ void Replication::verify() const {
   disk_limits_.verify();
   disk_health_.verify();
   health_.verify();
+  roles_.verify();
   state_check_.verify();
   admission_.verify();
   upgrade_.verify();

@@ -98,7 +98,7 @@ void Raft::lead_anew_for_doubt() {
     return is_heard(progress) && (progress.is_intact() || !progress.counts());
   };
   if (!is_waited_for || !has_quorum(configuration(), votes) || !may_campaign()) return;
-  become_follower(std::nullopt);
+  become_follower({RoleCause::kRepair});
   start_election(Cause::kLeadAnew);
   std::get<Candidate>(role_).leads_anew = true;
 }

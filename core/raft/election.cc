@@ -33,14 +33,14 @@ bool Raft::may_campaign() const {
 void Raft::campaign() {
   // A node in doubt does not campaign: its log may lack committed entries (doubt.cc).
   if (doubt_) {
-    become_follower(std::nullopt);
+    become_follower(why_timed_out());
     reset_election_deadline();
     return;
   }
   // No message could be sent before the term and the vote are durable. A slow disk must not restart
   // the election over and over, whether this node voted for itself or for another one.
   if (barrier_is_up()) {
-    if (!is_waiting_for_own_vote()) become_follower(std::nullopt);
+    if (!is_waiting_for_own_vote()) become_follower(why_timed_out());
     reset_election_deadline();
     return;
   }
@@ -60,6 +60,7 @@ void Raft::start_pre_vote() {
   if (auto* before = std::get_if<Candidate>(&role_)) {
     votes = std::move(before->pre_vote ? before->votes : before->granted);
   }
+  note_change(may_campaign() ? why_timed_out() : RoleChange{RoleCause::kLearnerNeeded});
   role_ = Candidate{.pre_vote = true, .granted = {}, .refused = {}, .votes = std::move(votes)};
   reset_election_deadline();
   for (const Member& member : configuration().members()) {
@@ -74,6 +75,8 @@ void Raft::start_pre_vote() {
 void Raft::start_election(Cause cause) {
   VESPER_CHECK(!doubt_);
   durability_.set_hard_state({term().next(), config_.id});
+  if (cause == Cause::kTimeout) note_change({RoleCause::kPreVoteWon});
+  if (cause == Cause::kTransfer) note_change({RoleCause::kTakesOver, leader()});
   role_ = Candidate{.pre_vote = false, .granted = {}, .refused = {}};
   heard_from_leader_.reset();
   reset_election_deadline();
@@ -101,6 +104,7 @@ void Raft::become_leader() {
   Leader leader;
   leader.first_of_term = log_.last_index().next();
   leader.next_heartbeat = now_ + round_interval_;
+  note_change({RoleCause::kElectionWon});
   role_ = std::move(leader);
   // Paper section 5.3: nextIndex starts just after the leader's last entry.
   rebuild_progress();
@@ -179,7 +183,7 @@ void Raft::count_vote(NodeId voter, bool granted) {
     case VoteResult::kPending:
       return;
     case VoteResult::kLost:
-      become_follower(std::nullopt);
+      become_follower({RoleCause::kVotesRefused});
       return;
     case VoteResult::kWon:
       if (candidate.pre_vote) {
@@ -200,7 +204,20 @@ void Raft::check_quorum() {
     const Progress& progress = leader.progress[i];
     return progress.member() == config_.id || peers.is_heard(progress, Silence::kOverElection);
   });
-  if (!hears_quorum) become_follower(std::nullopt);
+  if (!hears_quorum) become_follower({RoleCause::kNoQuorum, {}, quorum_silence()});
+}
+
+// The shortest time within which this leader has heard a quorum.
+Duration Raft::quorum_silence() const {
+  const std::vector<Progress>& members = std::get<Leader>(role_).progress;
+  Instant heard_at;
+  for (const Progress& each : members) {
+    const auto is_heard_since = [&](std::size_t i) {
+      return members[i].member() == config_.id || members[i].heard_at >= each.heard_at;
+    };
+    if (has_quorum(configuration(), is_heard_since)) heard_at = std::max(heard_at, each.heard_at);
+  }
+  return now_ - heard_at;
 }
 
 }  // namespace vesper::raft

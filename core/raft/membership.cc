@@ -143,7 +143,7 @@ void Raft::continue_membership() {
   // Dissertation section 4.2.2: "steps down once C_new is committed"; and section 3.10, so that the
   // cluster does not wait for an election timeout.
   if (const auto next = most_caught_up()) send_now(*next, term(), TimeoutNow{});
-  become_follower(std::nullopt);
+  become_follower({RoleCause::kRemoved});
 }
 
 }  // namespace vesper::raft

@@ -89,7 +89,7 @@ void Raft::tick(Instant now) {
   if (may_campaign() || is_waiting_for_own_vote()) return campaign();
   // A learner stops following a silent leader, or ends its failed campaign, and waits for the next
   // request (help_out).
-  become_follower(std::nullopt);
+  become_follower(why_timed_out());
   reset_election_deadline();
 }
 
@@ -131,7 +131,7 @@ void Raft::step(Instant now, const Message& message) {
 
   // Paper figure 2, "Rules for Servers": the term rules, in one place for every role and message.
   if (message.term > term() && !carries_future_term(message.body)) {
-    adopt_term(message.term);
+    adopt_term(message);
   } else if (message.term < term()) {
     answer_stale(message);
     return;
@@ -172,26 +172,54 @@ void Raft::answer_stale(const Message& message) {
   }
 }
 
-void Raft::adopt_term(Term term) {
-  VESPER_CHECK(term > this->term());
-  durability_.set_hard_state({term, std::nullopt});
+void Raft::adopt_term(const Message& message) {
+  VESPER_CHECK(message.term > term());
+  const RoleChange why = why_term_rises(message);
+  durability_.set_hard_state({message.term, std::nullopt});
   heard_from_leader_.reset();
-  become_follower(std::nullopt);
+  become_follower(why);
 }
 
-void Raft::become_follower(std::optional<NodeId> leader) {
+RoleChange Raft::why_term_rises(const Message& message) const {
+  const auto* vote = std::get_if<VoteRequest>(&message.body);
+  if (vote != nullptr && vote->by_transfer && !vote->leads_anew) {
+    const bool is_own = is_leader() && std::get<Leader>(role_).has_begun_transfer;
+    return {is_own ? RoleCause::kHandedOver : RoleCause::kTransferSeen, message.from};
+  }
+  // Another message of the new term may overtake the target's request for votes.
+  if (const auto target = transfer_target(*this)) return {RoleCause::kHandedOver, target};
+  // A voter rarely times out itself, but it can confirm that the leader was silent.
+  const Duration silence = why_timed_out().silence;
+  return {RoleCause::kHigherTerm, message.from,
+          silence < config_.election_timeout_min ? Duration() : silence};
+}
+
+RoleChange Raft::why_timed_out() const {
+  if (!leader() || !heard_from_leader_) return {RoleCause::kNoLeader};
+  return {RoleCause::kLeaderSilent, leader(), now_ - *heard_from_leader_};
+}
+
+// Call it before each assignment to `role_`.
+void Raft::note_change(const RoleChange& why) {
+  role_change_ = why;
+  if (leader()) leader_loss_ = why;
+}
+
+void Raft::become_follower(const RoleChange& why) {
+  note_change(why);
   if (is_leader()) {
     lose_reads();
     reset_election_deadline();  // a leader has none
   }
-  role_ = Follower{leader};
+  role_ = Follower{};
 }
 
 // Called for messages that only this term's leader sends: this node now follows the sender.
 // False: this node itself leads this term, so the sender cannot.
 bool Raft::follow_leader(NodeId leader) {
   if (is_leader()) return false;
-  become_follower(leader);
+  if (this->leader() != leader) note_change({RoleCause::kLeaderHeard, leader});
+  role_ = Follower{leader};
   heard_from_leader_ = now_;
   reset_election_deadline();
   return true;

@@ -18,6 +18,7 @@
 #include "core/raft/quorum.h"
 #include "core/raft/reads.h"
 #include "core/raft/role.h"
+#include "core/raft/role_change.h"
 #include "core/raft/snapshot_transfer.h"
 
 namespace vesper::raft {
@@ -147,6 +148,10 @@ class Raft {
     if (const auto* follower = std::get_if<Follower>(&role_)) return follower->leader;
     return std::nullopt;
   }
+  // Why the role, the term or the leader last changed.
+  const RoleChange& role_change() const { return role_change_; }
+  // The last change that ended this node's leadership, or made it forget its leader.
+  const RoleChange& leader_loss() const { return leader_loss_; }
   // Set while this node is in doubt: only a leader of a later term than this can repair it.
   std::optional<Term> doubt() const { return doubt_ ? std::optional(doubt_->term) : std::nullopt; }
   // The last entry that this node acknowledged and its disk lost, as a leader has told it since
@@ -190,8 +195,11 @@ class Raft {
 
  private:
   // raft.cc
-  void adopt_term(Term term);
-  void become_follower(std::optional<NodeId> leader);
+  void adopt_term(const Message& message);
+  RoleChange why_term_rises(const Message& message) const;
+  RoleChange why_timed_out() const;
+  void note_change(const RoleChange& why);
+  void become_follower(const RoleChange& why);
   bool follow_leader(NodeId leader);
   void step_in_term(const Message& message);
   void answer_stale(const Message& message);
@@ -241,6 +249,7 @@ class Raft {
   void count_late_vote(Candidate& candidate, NodeId voter, bool granted);
   void count_vote(NodeId voter, bool granted);
   void check_quorum();
+  Duration quorum_silence() const;
 
   // replication.cc
   void append_to_log(Entry entry);
@@ -321,6 +330,8 @@ class Raft {
   RandomStream timeouts_;
   Instant now_;
   RoleState role_;
+  RoleChange role_change_;
+  RoleChange leader_loss_;
   Log log_;
   Configurations configurations_;
   Index commit_;

@@ -42,7 +42,7 @@ Status Raft::transfer(Instant now, std::optional<NodeId> target) {
 void Raft::resign(NodeId successor) {
   VESPER_CHECK(is_leader());
   send_now(successor, term(), TimeoutNow{});
-  become_follower(std::nullopt);
+  become_follower({RoleCause::kHandedOver, successor});
   election_deadline_ = now_ + config_.election_timeout_max * 3;
 }
 

@@ -206,6 +206,10 @@ void request_fields(auto& to, Is<Call> auto& request) {
   auto& [operation, caller, requester] = request;
   fields(to, operation, caller, requester.client, requester.timeout);
 }
+void request_fields(auto& to, Is<MoveLeader> auto& request) {
+  auto& [target, is_stopping] = request;
+  fields(to, target, is_stopping);
+}
 void request_fields(auto& to, Is<AddMember> auto& request) {
   auto& [address, becomes_voter] = request;
   fields(to, address, becomes_voter);
@@ -399,8 +403,14 @@ struct HashEvent {
   void operator()(const Recovered& event) const {
     fields(hash, event.entries, event.term, event.snapshot);
   }
+  void operator()(const RoleChanged& event) const {
+    const auto& [cause, peer, silence] = event.why;
+    fields(hash, cause, peer, silence.nanoseconds(), event.pause.nanoseconds());
+    if (event.ailment) hash.field(*event.ailment);
+  }
+  void operator()(const Paused& event) const { hash.field(event.length.nanoseconds()); }
   void operator()(const HandsOver& event) const {
-    fields(hash, event.to, event.resigns);
+    fields(hash, event.to, event.resigns, event.is_stopping);
     if (event.why) hash.field(*event.why);
   }
   void operator()(const MembersInForce& event) const {

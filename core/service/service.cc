@@ -156,7 +156,7 @@ void Service::drain() {
   // A leader transfers leadership, so that the other members need not wait for an election timeout.
   // The empty callback makes the stop wait for the transfer's answer.
   if (context_.replica.view().role == node::Role::kLeader)
-    node_.ask(node::MoveLeader(), [](const node::Answer&) {});
+    node_.ask(node::MoveLeader{.to = {}, .is_stopping = true}, [](const node::Answer&) {});
 }
 
 // PrepareStop is the last step of a graceful stop, because the node applies no entries while it

@@ -199,6 +199,7 @@ struct EventName {
   const char* operator()(const node::Formed&) const { return "formed"; }
   const char* operator()(const node::Recovered&) const { return "recovered"; }
   const char* operator()(const node::RoleChanged&) const { return "is"; }
+  const char* operator()(const node::Paused&) const { return "did not run"; }
   const char* operator()(const node::HandsOver&) const { return "hands over"; }
   const char* operator()(const node::HandOverFailed&) const { return "leadership transfer"; }
   const char* operator()(const node::MembersInForce&) const { return "has the members"; }
@@ -328,8 +329,8 @@ std::string describe(const node::NodeEvent& event) {
     std::string whose;
     if (event.view.role == node::Role::kFollower)
       whose = event.view.leader ? " of " + name_of(event.view.leader) : " without a leader";
-    return what + fmt::format(" {}{} in term {}", node::role_name(event.view.role), whose,
-                              event.view.term.value());
+    return what + fmt::format(" {}{} in term {}: {}", node::role_name(event.view.role), whose,
+                              event.view.term.value(), node::describe(event.body));
   }
   return what + " " + node::describe(event.body);
 }

@@ -71,7 +71,7 @@ std::string describe(const raft::Message& message);
 std::string describe_frame(ByteView frame);
 // "lost: the link is cut"; empty if the frame was not lost.
 std::string_view describe_loss(FrameStep::Kind kind);
-// "is leader in term 3".
+// "is leader in term 3: won the election".
 std::string describe(const node::NodeEvent& event);
 // "success 1.5", "redirect ".
 std::string describe(const node::Answer& answer);

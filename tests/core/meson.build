@@ -8,7 +8,7 @@ property_env = environment({'RC_PARAMS': 'seed=20261123'})
 names = ['base', 'change_reader', 'check', 'codec', 'consistency', 'cost', 'formation', 'full_sessions', 'kv', 'memory', 'mounts', 'operation',
          'random', 'recording', 'service', 'sessions', 'users', 'alarms', 'backup', 'golden_bytes', 'node_parts', 'pacing', 'place', 'words',
          'lease_checkpoint', 'own_lease', 'roster', 'own_line', 'verify', 'upgrade', 'flow', 'health', 'leader_driver', 'pages', 'units',
-         'fitness', 'replacements', 'text', 'old_copies', 'large_variant']
+         'fitness', 'replacements', 'text', 'old_copies', 'large_variant', 'role_reporter']
 sources = ['../../apps/cgroup.cc', '../../apps/vesperd/memory_limit.cc', '../../apps/data_directory/mounts.cc',
            '../../apps/mount_table.cc', '../../net/disk/room.cc', '../storage/memory_disk.cc']
 foreach name : names

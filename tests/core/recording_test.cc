@@ -182,7 +182,7 @@ Request any_request(const std::string& key, const std::string& value) {
     case 2:
       return Register{OwnerId(testing::any_up_to(1000))};
     case 3:
-      return MoveLeader{NodeId(*rc::gen::inRange(0U, 1000U))};
+      return MoveLeader{NodeId(*rc::gen::inRange(0U, 1000U)), *rc::gen::arbitrary<bool>()};
     case 4:
       return AddMember{value, *rc::gen::arbitrary<bool>()};
     case 5: {

@@ -62,7 +62,7 @@ CASES = [
     (["run", "good.toml", "--trace", "trace"], 0, "PASS scenario=good"),
     (["run", "good.toml", "--trace", "-"], 0, " VoteRequest term 1 "),
     (["run", "good.toml", "--trace", "-"], 0, " is leader in term "),
-    (["run", "good.toml", "--trace", "-"], 0, " is candidate in term 1"),
+    (["run", "good.toml", "--trace", "-"], 0, " is candidate in term 1: won the pre-vote"),
     (["run", "older.toml"], 0, 'older.toml: warning: written by version "0.1.0", and this is "'),
     (["run", "keepers.toml"], 0, 'keepers.toml:5:11: warning: "keepers" has no effect'),
     (["run", "late.toml"], 1, "step: the step heal never ran (line 5)\nfound: it waits for \"leader.term > 99\""),

@@ -235,6 +235,8 @@ class Lessons(unittest.TestCase):
         output = subprocess.run([self.program, "run", lesson, "--strict", "--trace", "-", "--html", page], text=True,
                                 capture_output=True, check=True).stdout
         lines = re.findall(r"(?m)^ *\d+ +(\d+)\.(\d{6})\d{3}s (.*)", output)
+        # The lessons' sentences are about a node's new role, and not about the reason that follows the term.
+        lines = [(whole, part, re.sub(r"^(n\d+ is .* in term \d+): .*", r"\1", line)) for whole, part, line in lines]
         return Trace([(int(whole + part), line) for whole, part, line in lines], tomllib.loads(lesson.read_text()))
 
     @unittest.skipUnless(browser.PROGRAM, "there is no chromium: apps/install-packages browser")

@@ -8,6 +8,32 @@ namespace vesper::node {
 
 namespace {
 
+// In the order of raft::RoleCause. Each text is a format.
+constexpr auto kRoleCauses = std::to_array<Reason>({
+    {"no_leader", "found no leader within its election timeout"},
+    {"leader_silent", "heard nothing from the leader {peer} for {silence} ms"},
+    {"learner_needed", "campaigned as a learner, because a candidate had an older log"},
+    {"pre_vote_won", "won the pre-vote"},
+    {"election_won", "won the election"},
+    {"votes_refused", "was refused by too many voters"},
+    {"leader_heard", "heard from the leader {peer}"},
+    {"higher_term", "saw a higher term from {peer}"},
+    {"no_quorum", "heard from no quorum for {silence} ms"},
+    {"handed_over", "handed leadership over to {peer} on request"},
+    {"takes_over", "was asked by the leader {peer} to take over"},
+    {"transfer_seen", "saw a leadership transfer to {peer}"},
+    {"removed", "was removed from the voters"},
+    {"repair", "began a new term to repair voters that have lost a part of their logs"},
+    {"stopping", "handed leadership over to {peer} for a graceful stop"},
+    {"sick", "handed leadership over to {peer} because it was sick ({ailment})"},
+    {"paused", "timed out"},
+});
+static_assert(kRoleCauses.size() == static_cast<std::size_t>(raft::RoleCause::kPaused) + 1);
+
+std::int64_t whole_ms(Duration time) {
+  return time.nanoseconds() / 1'000'000;
+}
+
 struct Words {
   std::string operator()(const Waiting& event) const {
     std::string names;
@@ -29,10 +55,27 @@ struct Words {
     for (const std::string& note : event.notes) text += "; " + note;
     return text;
   }
-  std::string operator()(const RoleChanged&) const { return {}; }
+  std::string operator()(const RoleChanged& event) const {
+    const auto& [cause, peer, silence] = event.why;
+    std::string why = fmt::format(
+        fmt::runtime(kRoleCauses.at(static_cast<std::size_t>(cause)).text),
+        fmt::arg("peer", peer ? name_of(*peer) : ""), fmt::arg("silence", whole_ms(silence)),
+        fmt::arg("ailment", event.ailment
+                                ? kAilments.at(static_cast<std::size_t>(*event.ailment)).label
+                                : ""));
+    if (cause == raft::RoleCause::kHigherTerm && silence > Duration())
+      why += fmt::format(" after its leader was silent for {} ms", whole_ms(silence));
+    if (event.pause == Duration()) return why;
+    return fmt::format("did not run for {} ms, and {} {}", whole_ms(event.pause),
+                       cause == raft::RoleCause::kPaused ? "therefore" : "then", why);
+  }
+  std::string operator()(const Paused& event) const {
+    return fmt::format("for {} ms", whole_ms(event.length));
+  }
   std::string operator()(const HandsOver& event) const {
     return "to " + name_of(event.to) + (event.resigns ? " by resigning" : "") +
-           (event.why ? ", because " + std::string(describe(*event.why)) : "");
+           (event.why ? ", because " + std::string(describe(*event.why)) : "") +
+           (event.is_stopping ? ", because this node stops" : "");
   }
   std::string operator()(const HandOverFailed&) const { return "was not completed in time"; }
   std::string operator()(const MembersInForce& event) const {
@@ -87,6 +130,10 @@ struct Words {
 
 std::string describe(const EventBody& event) {
   return std::visit(Words{}, event);
+}
+
+const char* label_of(raft::RoleCause cause) {
+  return kRoleCauses.at(static_cast<std::size_t>(cause)).label;
 }
 
 VESPER_DEFINE_LARGE_VARIANT(EventBody);

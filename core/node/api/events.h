@@ -12,6 +12,7 @@
 #include "core/node/api/ailment.h"
 #include "core/node/api/overload.h"
 #include "core/raft/configuration.h"
+#include "core/raft/role_change.h"
 #include "core/snapshot/cause.h"
 #include "core/storage/doubt.h"
 
@@ -35,11 +36,20 @@ struct Recovered {
   std::vector<std::string> notes;
 };
 // The role, term or leader changed: see the view.
-struct RoleChanged {};
+struct RoleChanged {
+  raft::RoleChange why = {};
+  std::optional<Ailment> ailment = {};  // with RoleCause::kSick
+  Duration pause = {};                  // shortly before, the node did not run for this time
+};
+// The node has missed a deadline by far. `length` is the time between its last two turns.
+struct Paused {
+  Duration length;
+};
 struct HandsOver {
   NodeId to;
   std::optional<Ailment> why = {};  // none: an operator asked for it
   bool resigns = false;             // a transfer has failed
+  bool is_stopping = false;         // see MoveLeader
 };
 struct HandOverFailed {};
 struct MembersInForce {
@@ -95,12 +105,15 @@ struct Refuses {
 struct EventBody final
     : std::variant<Waiting, Formed, Recovered, RoleChanged, HandsOver, HandOverFailed,
                    MembersInForce, HasSnapshot, StateDiffers, InDoubt, DoubtOver, Ignored, Stopped,
-                   DiskIsFull, DiskHasRoom, CompactsForRoom, Refuses, Replaces> {
+                   DiskIsFull, DiskHasRoom, CompactsForRoom, Refuses, Replaces, Paused> {
   EventBody() = default;
   VESPER_LARGE_VARIANT(EventBody);
 };
 
-// The text after the event's name, such as "to n1" or "for n0, n2". Empty for RoleChanged.
+// The text after the event's name, such as "to n1" or "for n0, n2". For RoleChanged it is the
+// reason, without the node as its subject: "won the election".
 std::string describe(const EventBody& event);
+// A name for programs, such as "no_quorum".
+const char* label_of(raft::RoleCause cause);
 
 }  // namespace vesper::node

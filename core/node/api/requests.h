@@ -101,6 +101,7 @@ struct Register {
 // leader chooses.
 struct MoveLeader {
   std::optional<NodeId> to;
+  bool is_stopping = false;  // a step of a graceful stop; it changes only what the node reports
 };
 // Adds a learner, which the other nodes will reach at this address. The address may be several
 // URLs, with commas between them; also in MoveMember.

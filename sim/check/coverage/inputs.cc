@@ -69,7 +69,7 @@ VESPER_INPUT_FIELDS(node::Poll, stream);
 VESPER_INPUT_FIELDS(node::WantProgress, stream);
 VESPER_INPUT_FIELDS(node::StillReading, stream);
 VESPER_INPUT_FIELDS(node::Register, owner);
-VESPER_INPUT_FIELDS(node::MoveLeader, to);
+VESPER_INPUT_FIELDS(node::MoveLeader, to, is_stopping);
 VESPER_INPUT_FIELDS(node::AddMember, address, becomes_voter);
 VESPER_INPUT_FIELDS(node::ReplaceMember, lost, url, has_credentials);
 VESPER_INPUT_FIELDS(node::MoveMember, id, address);
