@@ -311,9 +311,9 @@ void Runtime::on_event(const node::NodeEvent& event) {
   }
   if (const auto* const ignored = std::get_if<node::Ignored>(&event.body))
     has_fork_without_quorum_ |= ignored->why.contains(node::kCandidateOfFork);
-  if (!event.view.leader) return;
-  has_fork_without_quorum_ = false;
-  vitals_.on_leader_known(event.view.term);
+  if (event.view.leader) has_fork_without_quorum_ = false;
+  if (const auto* const change = std::get_if<node::RoleChanged>(&event.body))
+    vitals_.on_role_changed(loop_.now(), event.view, *change);
 }
 
 void Runtime::on_applied(const node::NodeView& /*view*/, const raft::Entry& entry,

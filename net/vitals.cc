@@ -6,8 +6,17 @@ namespace vesper::net {
 
 constexpr std::chrono::milliseconds kSlowApplyTime{100};
 
-void Vitals::on_leader_known(Term term) {
-  if (std::exchange(last_led_, term) != term) ++leaders_;
+void Vitals::on_role_changed(LoopTime now, const node::NodeView& view,
+                             const node::RoleChanged& change) {
+  if (!leaderships_.empty()) {
+    Leadership& last = leaderships_.back();
+    if (view.leader && view.term == last.term) return last.end.reset();
+    if (!last.end) last.end = change;
+  }
+  if (!view.leader) return;
+  ++leaders_;
+  leaderships_.push_back({view.term, *view.leader, now});
+  if (leaderships_.size() > kLeaderships) leaderships_.pop_front();
 }
 
 void Vitals::after_turn(LoopTime now, const raft::Raft* raft, const Histogram& syncs) {

@@ -4,6 +4,7 @@
 
 #include <deque>
 
+#include "core/node/api/environment.h"
 #include "core/raft/config.h"
 #include "net/histogram.h"
 #include "net/loop/event_loop.h"
@@ -22,8 +23,17 @@ class Vitals {
     std::uint64_t refused_connections = 0;
   };
 
+  static constexpr std::size_t kLeaderships = 16;
+  // A term in which this node has known a leader.
+  struct Leadership {
+    Term term;
+    NodeId leader;
+    LoopTime known_since;
+    std::optional<node::RoleChanged> end = {};  // the change by which this node lost that leader
+  };
+
   void on_request(std::chrono::nanoseconds time) { requests_.add(time); }
-  void on_leader_known(Term term);
+  void on_role_changed(LoopTime now, const node::NodeView& view, const node::RoleChanged& change);
   void on_applied() { has_applied_ = true; }
   // `raft`: nullptr until the cluster is formed.
   void after_turn(LoopTime now, const raft::Raft* raft, const Histogram& syncs);
@@ -38,6 +48,8 @@ class Vitals {
   std::chrono::milliseconds disk_wait() const;
   // Terms in which it has known a leader.
   std::uint64_t leaders() const { return leaders_; }
+  // The last kLeaderships of these terms, oldest first.
+  const std::deque<Leadership>& leaderships() const { return leaderships_; }
   // How many whole seconds it remembers.
   std::size_t seconds() const { return totals_.empty() ? 0 : totals_.size() - 1; }
   // So many seconds, which ended `ago` seconds ago. Requires: length + ago <= seconds().
@@ -84,7 +96,7 @@ class Vitals {
   Index durable_;
   LoopTime disk_moved_at_;
   bool was_writing_ = false;
-  Term last_led_;
+  std::deque<Leadership> leaderships_;
   bool has_applied_ = false;  // in this turn
   std::uint64_t slow_applies_ = 0;
   std::deque<Period> totals_;  // from the start to the end of each second

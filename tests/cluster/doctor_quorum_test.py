@@ -43,8 +43,9 @@ def the_majority_is_down(programs):
         advises(cluster, "There is no quorum: it takes 2 of the 3 voters, and 1 can vote", "Bring back the nodes")
         done = run([programs.vesperctl, "doctor", cluster.addresses[node].removeprefix("http://"), "--json"])
         said = json.loads(done.stdout)
-        check_equal((done.returncode, said["healthy"], len(said["notes"])), (1, False, 1), done.stdout)
-        check("container" in said["notes"][0], done.stdout)
+        notes = [each for each in said["notes"] if not re.search("election|ago, ", each)]  # a busy machine causes some
+        check_equal((done.returncode, said["healthy"], len(notes)), (1, False, 1), done.stdout)
+        check("container" in notes[0], done.stdout)
         check_equal([len(each["problems"]) for each in said["findings"] if "Start each" in each["remedy"]], [2],
                     done.stdout)
         check("member replace" not in done.stdout, "a remedy needs a quorum")

@@ -124,6 +124,13 @@ void read_past_events(const JsonFields& json, NodeStatus& status) {
     status.last_backup = {backup.whole("age"), backup.whole("interval")};
   for (const JsonFields each : json.list("retired_folders"))
     status.retired_folders[each.text("name")] = each.whole("bytes");
+  for (const JsonFields each : json.list("leaders")) {
+    status.leaders.push_back({each.whole("term"), each.whole("id"),
+                              std::chrono::seconds(each.whole("age")), each.text("cause"),
+                              each.text("why"), each.whole("pause_ms")});
+  }
+  status.has_forgotten_leaders = json.whole("leaders_seen") > status.leaders.size();
+  status.uptime = std::chrono::duration<double>(json.number("uptime"));
 }
 
 void read_alarms(const JsonFields& json, NodeStatus& status) {

@@ -123,6 +123,20 @@ struct NodeStatus {
   Corruptions corruptions;
   std::optional<LastBackup> last_backup;
 
+  // A term in which the node has known a leader.
+  struct Leadership {
+    std::uint64_t term = 0;
+    std::uint64_t leader = 0;
+    std::chrono::seconds age{0};
+    // How the node lost that leader, as a label and in words. Empty while it still has the leader.
+    std::string cause;
+    std::string why;
+    std::uint64_t pause_ms = 0;
+  };
+  std::vector<Leadership> leaders;  // the last few, oldest first
+  bool has_forgotten_leaders = false;
+  std::chrono::duration<double> uptime{0};
+
   // False for a node that is still forming, because that node has no cluster id yet.
   bool is_in_cluster_of(const NodeStatus& other) const {
     return is_reachable && other.is_reachable && cluster == other.cluster &&

@@ -14,7 +14,6 @@ namespace vesper::ctl {
 namespace {
 
 constexpr std::uint64_t kLongWaitMs = 2000;
-constexpr std::uint64_t kManyLeaders = 4;  // this many leaders within a minute are a finding
 constexpr const char* kCheckLinks =
     "Check that the nodes can reach each other's ports, and that they have the same ip list, and "
     "the same secret or authority. Their logs say why a connection is refused.";
@@ -450,17 +449,6 @@ void Examination::check_membership(const Patient& node) {
         Steps("Its log names that node after STATE DIFFERS. A node that a majority contradicts has "
               "stopped: replace it.")
             .then("Then restart this one to end the report."));
-  }
-}
-
-void Examination::check_elections() {
-  if (leader_ == nullptr || !leader_->now.machine) return;
-  const NodeStatus::Machine& machine = *leader_->now.machine;
-  if (machine.leaders >= kManyLeaders) {
-    add(fmt::format("There were {} leaders in the last minute. Each election delays requests.",
-                    machine.leaders),
-        "Unless you caused that, a machine or the network is overloaded. If it cannot be faster, "
-        "raise --election-timeout-min and --election-timeout-max on all nodes.");
   }
 }
 

@@ -181,6 +181,7 @@ Diagnosis Examination::run() {
   check_backups();
   check_cluster_version();
   check_completed_replacements();
+  note_elections();
   note_corruptions();
   note_retired_folders();
   note_relayed_members();

@@ -108,7 +108,10 @@ class Examination {
   void check_commits();
   void check_service(const Patient& node);
   void check_membership(const Patient& node);
+
+  // In check_elections.cc.
   void check_elections();
+  void note_elections();
 
   // In check_forks.cc.
   const NodeStatus* newest_status() const;

@@ -79,6 +79,21 @@ void add_past_events(const Runtime& runtime, JsonObject& json) {
   }
 }
 
+void add_leaders(const Vitals& vitals, JsonObject& json) {
+  const LoopTime now = std::chrono::steady_clock::now();
+  json.add("leaders_seen", vitals.leaders()).array("leaders");
+  for (const auto& [term, leader, known_since, end] : vitals.leaderships()) {
+    json.object().add("term", term).add("id", leader);
+    json.add("age", std::chrono::floor<std::chrono::seconds>(now - known_since).count());
+    if (end) {
+      json.add("cause", node::label_of(end->why.cause)).add("why", node::describe(*end));
+      json.add("pause_ms", end->pause.nanoseconds() / 1'000'000);
+    }
+    json.end();
+  }
+  json.end();
+}
+
 void add_memory(const MemoryReport& memory, JsonObject& json) {
   json.add("history_limit", memory.node.history_max);
   json.object("memory").add("limit", memory.node.limit).add("usable", memory.node.usable);
@@ -193,6 +208,7 @@ HttpReply status_reply(const StatusFacts& facts) {
   json.add("doubt", doubt_json(view.doubt));
   add_alarms(facts.runtime, json);
   add_past_events(facts.runtime, json);
+  add_leaders(facts.runtime.vitals(), json);
   json.add("lost_files", null_if_empty(facts.runtime.lost_files()));
   json.add("returned_files", null_if_empty(status_word(facts.runtime.returned_files())));
   json.add("ailment", null_if_empty(view.ailment ? describe(*view.ailment) : ""));
