@@ -88,7 +88,8 @@ sim_cold_sources = files(
   'serve/expired_leases.cc', 'serve/open_calls.cc', 'serve/served_scenario.cc',
   'service/faults/fault_model.cc', 'service/invalid_operations.cc', 'clients/near_misses.cc',
   # A replay spends most of its time in core.
-  'replay/narrator.cc', 'replay/replay.cc', 'replay/replay_world.cc',
+  'replay/alignment.cc', 'replay/diagnosis.cc', 'replay/replay.cc', 'replay/replay_world.cc', 'replay/survey.cc',
+  'replay/timeline.cc',
 )
 # The page of a picture, as C++.
 picture_page = custom_target('picture_page', input: 'picture/page.html', output: 'picture_page.cc',
@@ -96,7 +97,7 @@ picture_page = custom_target('picture_page', input: 'picture/page.html', output:
     'picture/viewer.css', 'picture/viewer.html', 'picture/words.js', 'picture/rows.js', 'picture/draw_rows.js',
     'picture/program.js', 'picture/cluster_facts.js', 'picture/scenario_facts.js', 'picture/moments.js',
     'picture/story.js', 'picture/draw_story.js', 'picture/player.js', 'picture/clients.js', 'picture/link.js',
-    'picture/draw_latency.js'),
+    'picture/draw_latency.js', 'picture/recording_facts.js'),
   command: [files('picture/embed.py'), '@INPUT@', '@OUTPUT@'])
 # Ninja starts units in the order of their declaration, so the longest come first. Each further library would parse
 # and instantiate the same headers again, so the rare code joins one of the others.

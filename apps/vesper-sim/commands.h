@@ -177,7 +177,7 @@ std::vector<std::string> bench_names();
 int bench_command(const BenchCommand& command);
 
 struct ReplayCommand {
-  std::string recording;  // a file that vesperd --record wrote
+  std::vector<std::string> recordings;  // files that vesperd --record or serve --record wrote
   std::optional<std::uint64_t> until;
   std::optional<std::uint64_t> until_turn;
   bool unfinished = false;

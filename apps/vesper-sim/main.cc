@@ -509,12 +509,15 @@ void add_bench(CLI::App& app, Work& work) {
 void add_replay(CLI::App& app, Work& work) {
   auto command = std::make_shared<ReplayCommand>();
   CLI::App& replay = *app.add_subcommand("replay",
-                                         "Replays a recording, and compares the result. vesperd "
+                                         "Replays recordings, and compares the results. vesperd "
                                          "--record and serve --record write recordings");
-  replay.add_option("FILE", command->recording, "The recording")->required();
+  replay
+      .add_option("FILE", command->recordings,
+                  "One recording of serve, or any recordings of the nodes of one cluster")
+      ->required();
   replay.add_flag("--trace", command->trace, "Prints each input and output, one per line");
   replay.add_option("--html", command->picture_file,
-                    "Writes a picture of what the node did to this file, a page for a browser");
+                    "Draws all recordings on one time line, and writes the page to this file");
   CLI::Option& until = *replay.add_option(
       "--until", command->until, "Stops after this event: the first number in a line of --trace");
   replay.add_option("--until-turn", command->until_turn, "Stops after this turn")->excludes(&until);

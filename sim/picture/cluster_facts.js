@@ -42,13 +42,13 @@ function votesText(run, node, {m, term, members}) {
   const replies = arrivalsAt(run, node, /^VoteReply.* granted/).filter(each => each.m <= m && each.frame.term === term);
   const votes = members.voters.filter(voter => voter === node || replies.some(each => each.frame.from === voter));
   // A picture that is thinned out may lack the first replies.
-  if (run.recorded !== undefined || run.thinned && !isMajority(votes, members)) return "";
+  if (run.thinned && !isMajority(votes, members)) return "";
   return ` by ${nodeList(votes)}${members.joint ? "" : `: ${votes.length} of ${counted(members.voters.length, "voter")}`}`;
 }
 
 function completenessText(run, now) {
   const peak = run.commitPeaks[run.place(run.commitPeaks, now.m - 1)];
-  if (!peak || run.hadDisaster || run.recorded !== undefined) return "";
+  if (!peak || run.hadDisaster || run.isPartial) return "";
   const {commit} = peak.state, term = run.termAt(peak.state, commit);
   if (commit <= now.base || term && run.termAt(now, commit) === term) return ` Its log has every committed entry (up to ${commit}).`;
   return term ? ` Its log lacks entry ${commit} of term ${term}, which n${peak.node} has committed.` : "";
@@ -58,7 +58,7 @@ const electionText = (run, node, now) =>
   `n${node} is elected leader of term ${now.term}${votesText(run, node, now)}.${completenessText(run, now)}`;
 
 function stepDownText(run, node, then, now) {
-  const isAlone = run.recorded === undefined && !nodesWithQuorum(run, now.m, then.members).includes(node);
+  const isAlone = !run.isPartial && !nodesWithQuorum(run, now.m, then.members).includes(node);
   return `n${node} stops leading term ${then.term}` +
       `${now.term > then.term ? `: it has heard of term ${now.term}` : isAlone ? ": it does not reach a majority" : ""}.`;
 }
@@ -110,7 +110,7 @@ function overwriteFact(run, node, then, now) {
   return {m: now.m, topic: "overwrite",
           text: `n${node} overwrites its ${entrySpan(first, then.last)} (term${terms.length > 1 ? "s" : ""} ${listed(terms)}) with ` +
                 `the leader's entry ${first} (term ${run.termAt(now, first)}).` +
-                (isCommitted || run.recorded !== undefined ? "" : " " + copies)};
+                (isCommitted || run.isPartial ? "" : " " + copies)};
 }
 
 // What has happened to a node between two of its states.
@@ -183,7 +183,7 @@ function leaderReachText(run, m) {
 }
 
 function quorumFacts(run, changes) {
-  if (!changes.length || run.recorded !== undefined) return [];
+  if (!changes.length || run.isPartial) return [];
   const moments = new Set([...run.networks, ...changes, ...run.bands.flat()].map(each => each.m)), facts = [];
   let had = true;
   for (const m of [...moments].filter(each => each >= changes[0].m).sort((a, b) => a - b)) {

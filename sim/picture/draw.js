@@ -21,7 +21,7 @@ const laneY = node => TOP + (node + 0.5) * laneHeight();
 // The parts of a lane in which nothing changes that can be seen.
 function bandsOf(node) {
   const bands = [];
-  const looks = s => [s.up, s.paused, s.stopped, s.role, s.term, s.doubt, s.full].join();
+  const looks = s => [s.up, s.paused, s.stopped, s.role, s.term, s.doubt, s.full, s.unrecorded].join();
   for (const state of run.states[node]) {
     if (!bands.length || looks(bands.at(-1)) !== looks(state)) bands.push(state);
   }
@@ -40,9 +40,9 @@ function drawBands(c, x, y, most, isMap = false) {
       c.fillRect(from, y(node) - height / 2, Math.max(to - from, 0.6), height);
       c.globalAlpha = 1;
       if (!isMap && height > 1 && band.role > 0 && band.role < 3) c.clearRect(from, y(node) - 1.5, to - from, 3);
-      const label = !run.isKnown(node) ? "not recorded"
-          : !band.up ? band.begun ? "down" : "" : band.stopped ? "stopped" : band.paused ? "paused" : band.doubt ? "in doubt about its log"
-          : band.full ? "reports a full disk" : "";
+      const label = band.unrecorded ? "not recorded"
+          : !band.up ? band.begun ? "down" : "" : band.stopped ? "stopped" : band.paused ? band.stalled ? "stalled" : "paused"
+          : band.doubt ? "in doubt about its log" : band.full ? "reports a full disk" : "";
       const room = Math.min(to, measured.width) - Math.max(from, measured.left);
       const left = Math.max(from, measured.left) + 4;
       if (!isMap && height === most && !band.paused && room > 46) {
@@ -179,7 +179,7 @@ function drawFaults(c) {
   c.fillStyle = "#b3122b";
   for (const {text, left, row} of placeFaultLabels(c, [...harms, ...repairs], length)) c.fillText(text, left, 12 + row * 13);
   // However short a crash or a pause is, its lane shows it.
-  for (const {m, nodes} of inView.filter(fault => /^(crash|pause|stop) n\d+$/.test(fault.text))) {
+  for (const {m, nodes} of inView.filter(fault => /^(crash|pause|stop|stall) n\d+( for |$)/.test(fault.text))) {
     c.fillText("⚡", px(m) - 4, laneY(nodes[0]) - 9);
   }
 }

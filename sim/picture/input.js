@@ -11,7 +11,7 @@ function frameAt(x, y, least = 6) {
   return best;
 }
 function frameTip(frame) {
-  const end = !run.isKnown(frame.to) ? "its receiver was not recorded" : frame.end < 0 ? "has not arrived"
+  const end = !frame.fate && !run.isKnown(frame.to, frame.sent) ? "its receiver was not recorded" : frame.end < 0 ? "has not arrived"
       : `${frame.fate === ARRIVED ? "arrived" + run.queueText(frame) : FATES[frame.fate]}, ${run.seconds(frame.end)}`;
   return `n${frame.from} → n${frame.to} ${run.words(frame)}\nsent ${run.seconds(frame.sent)}; ${end}`;
 }

@@ -4,7 +4,7 @@
 // the scenario's file, a `verdict`, and a condition (`code`) with the words before it (`lead`) and the meaning of its
 // names (`gloss`). A fact about faults lists those that are no repairs as `harms`. Facts with the same `key`, by default
 // the topic, are repetitions of each other. A moment has all facts of one instant, and shows the state after them.
-/* global clusterFacts, outageFacts, figureFacts, scenarioFacts, clockText, grouped, counted, spanText, faultsInBrief */
+/* global clusterFacts, outageFacts, figureFacts, scenarioFacts, recordingFacts, clockText, grouped, counted, spanText, faultsInBrief */
 /* eslint no-unused-vars: ["error", {"varsIgnorePattern": "^(momentsOf|foldRepetitions|foldText|foldFaultsText|tellingMoment)$"}] */
 
 const UNFOLDED_MOST = 18;  // a list of this length is never folded
@@ -14,7 +14,7 @@ const FOLD_FAULTS_MOST = 10;  // that a folded line names
 
 function momentsOf(run) {
   const {steps, faults, requests, expectations, ends} = scenarioFacts(run), explained = new Set();
-  const happened = [...requests, ...faults, ...clusterFacts(run), ...steps, ...outageFacts(run)].sort((a, b) => a.m - b.m);
+  const happened = [...requests, ...faults, ...recordingFacts(run), ...clusterFacts(run), ...steps, ...outageFacts(run)].sort((a, b) => a.m - b.m);
   const facts = [...happened, ...expectations, ...ends, ...figureFacts(run)];
   const instants = [...grouped(facts, fact => run.times[fact.m]).values()].sort((a, b) => a[0].m - b[0].m);
   return instants.map(same => {

@@ -409,6 +409,7 @@ void Picture::on_turn_end(Instant at, const node::Node& node, const SimDisk& dis
 }
 
 void Picture::on_start(Instant at, NodeId node, std::uint64_t /*life*/) {
+  seen(node).node = nullptr;
   begin_details();
   add(Kind::kLife, at, node, static_cast<std::uint64_t>(Life::kStarted));
 }
@@ -450,6 +451,20 @@ void Picture::on_altered(Instant at, NodeId /*node*/) {
 void Picture::on_pause(Instant at, NodeId node) {
   begin_details();
   add(Kind::kLife, at, node, static_cast<std::uint64_t>(Life::kPaused));
+}
+
+void Picture::on_stall(Instant at, NodeId node, Duration lasts) {
+  begin_details();
+  look_at_nodes(at);
+  add(Kind::kLife, at, node, static_cast<std::uint64_t>(Life::kStalled));
+  add(Kind::kFault, at, fmt::format("stall {} for {}", name_of(node), rounded_time(lasts)), node);
+}
+
+void Picture::on_unrecorded(Instant at, NodeId node) {
+  begin_details();
+  add(Kind::kLife, at, node, static_cast<std::uint64_t>(Life::kUnrecorded));
+  seen(node) = {};
+  look_at_nodes(at);
 }
 
 void Picture::on_ready(Instant at, const node::NodeView& view, const raft::Ready& ready) {
@@ -598,8 +613,7 @@ void Picture::add_operations(const Evidence& evidence) {
   }
 }
 
-std::string Picture::json(std::string_view scenario, const RunResult& result,
-                          std::optional<NodeId> recorded) {
+std::string Picture::json(std::string_view scenario, const RunResult& result) {
   add_seen();
   // The picture reaches to the violation, even if nothing happened in the time before it.
   if (microseconds(result.at) > told_time_) add_moment(std::max(event_, told_event_), result.at);
@@ -611,7 +625,7 @@ std::string Picture::json(std::string_view scenario, const RunResult& result,
   json.add("hash", hash_digits(result.hash)).add("thinned", begin_);
   json.add("isStopped", !result.state.empty()).add("skippedInvariants", result.skipped);
   if (later_events_) json.add("later", *later_events_);
-  if (recorded) json.add("recorded", *recorded);
+  if (is_real_) json.add("isReal", true);
   if (scenario_ != nullptr) json.add("story", story_json(*scenario_, result));
   json.add("hadDisaster",
            result.marks["directory restored"] + result.marks["new cluster forced"] > 0);

@@ -36,9 +36,8 @@ class Picture final : public OperationLog {
   // events that come at one instant without end.
   explicit Picture(std::uint64_t begin = 0);
 
-  // Call it once, after the run. `recorded`: the run is the replay of this node alone.
-  std::string json(std::string_view scenario, const RunResult& result,
-                   std::optional<NodeId> recorded = std::nullopt);
+  // Call it once, after the run.
+  std::string json(std::string_view scenario, const RunResult& result);
 
   // The picture then has the scenario's description, and RunResult::story with the comments of the
   // file. Requires: the scenario lives until json() is called.
@@ -50,6 +49,13 @@ class Picture final : public OperationLog {
 
   // Before the run: the clients are a real program, and so many events will be left out at the end.
   void set_program(std::uint64_t later_events) { later_events_ = later_events; }
+
+  // Before the run: the nodes are replays of real processes (sim/replay/timeline.h).
+  void set_real() { is_real_ = true; }
+  // The process does not run for so long, for an unknown reason. The fault kResumed ends the stall.
+  void on_stall(Instant at, NodeId node, Duration lasts);
+  // The node's state is unknown until its next start.
+  void on_unrecorded(Instant at, NodeId node);
 
   void on_world(const WorldConfig& config) override;
   void on_busy(Instant at, NodeId node, Duration lasts) override;
@@ -112,7 +118,16 @@ class Picture final : public OperationLog {
     kKeys,      // node + 1, revision, count; then for each change: key, value or "" if it is gone
     kHandOver,  // node, the new leader + 1, why it is refused: the answer to an operator
   };
-  enum class Life : std::uint8_t { kStarted, kCrashed, kPaused, kResumed, kStopped, kWiped };
+  enum class Life : std::uint8_t {
+    kStarted,
+    kCrashed,
+    kPaused,
+    kResumed,
+    kStopped,
+    kWiped,
+    kStalled,
+    kUnrecorded
+  };
 
   struct OnDisk {
     Index last;
@@ -214,6 +229,7 @@ class Picture final : public OperationLog {
   std::uint64_t told_event_ = 0;
   std::int64_t told_time_ = 0;  // microseconds
   std::optional<std::uint64_t> later_events_;
+  bool is_real_ = false;
   const Scenario* scenario_ = nullptr;
   std::string limits_;
   std::vector<Seen> nodes_;

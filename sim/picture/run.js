@@ -1,7 +1,7 @@
 // A run, read from the records that sim/picture/picture.h describes. A moment `m` counts the events that have records.
 
 const ROLES = ["follower", "pre-candidate", "candidate", "leader"];
-const LIFE = ["starts", "crashes", "is paused", "goes on", "stops", "loses its disk"];
+const LIFE = ["starts", "crashes", "is paused", "goes on", "stops", "loses its disk", "stalls", "is not recorded"];
 const FATES = ["", "", "waits", "", "lost on the way", "lost: the link is cut", "lost: the node is not running",
                "lost: too many frames wait"];
 const ARRIVED = 3, FIRST_LOSS = 4, DEPARTED = 8;
@@ -36,6 +36,7 @@ class Run {
     Object.assign(this, data);
     this.hasScenario = Boolean(data.story);
     this.isOfProgram = this.later !== undefined;
+    this.isDiagnosed = this.isReal && !this.hasScenario;  // only recordings tell the faults and the requests
     this.story ??= NO_STORY;
     // The times of steps, expectations and outages, the earliest last. Each gets a moment, even if it has no record.
     this.wantedTimes = [...[...this.story.steps, ...this.story.expectations].map(each => each.time),
@@ -70,6 +71,7 @@ class Run {
     delete this.records;
     if (!this.events.length) this.event([0, 0, 0]);
     this.lastMoment = this.events.length - 1;
+    this.isPartial = this.states.some(states => states.some(state => state.unrecorded));
     // A failed check names no witness. Most likely it is the node that was at work.
     if (this.violation === "check") this.witnesses = this.lines.flatMap(line => line.node ?? []).slice(-1);
     this.markRoutine();
@@ -89,7 +91,7 @@ class Run {
     for (const frame of this.frames) {
       const {kind, from, to, sent} = frame;
       frame.isRoutine = kind.isRoutine || (kind.isOfWrite || kind.isOfRead) && sent > this.probeStart ||
-          kind.isOfRead && this.recorded === undefined && sent < (firstReads.get(kind.isReply ? to : from) ?? Infinity);
+          kind.isOfRead && !this.isDiagnosed && sent < (firstReads.get(kind.isReply ? to : from) ?? Infinity);
     }
   }
 
@@ -126,7 +128,7 @@ class Run {
     const [, number, from, to, original, pattern, term] = record, kind = this.kinds[pattern];
     const frame = {number, from, to, original, pattern, record, kind,
                    term: kind.hasTerm ? term : 0, sent: this.m, end: -1, fate: 0};
-    if (!this.isKnown(to)) frame.end = this.m;  // nobody knows what became of it
+    if (this.latest(to).unrecorded) frame.end = this.m;  // nobody knows what became of it
     this.frames.push(frame);
     this.byNumber.set(number, frame);
     this.lines.push({m: this.m, node: from, frame});
@@ -177,8 +179,9 @@ class Run {
   entry([, term, index, text]) { this.entryTexts.set(term + "/" + index, this.quotedOnce(text)); }
   life([, node, what]) {
     const was = this.latest(node), kept = LIFE[what] === "crashes" ? `; its disk should keep: ${diskText(was)}` : "";
-    this.change(node, [{up: true, paused: false, stopped: false, begun: true, role: 0}, {up: false, paused: false, doubt: 0, hasLog: false}, {paused: true},
-                       {paused: false}, {stopped: true}, EMPTY][what]);
+    this.change(node, [{up: true, paused: false, stopped: false, begun: true, role: 0, unrecorded: false},
+                       {up: false, paused: false, doubt: 0, hasLog: false}, {paused: true}, {paused: false, stalled: false}, {stopped: true},
+                       EMPTY, {paused: true, stalled: true}, {...EMPTY, up: false, paused: false, unrecorded: true}][what]);
     this.lines.push({m: this.m, node, text: `n${node} ${LIFE[what]}${kept}`});
   }
   fault([, text, ...nodes]) {
@@ -208,7 +211,7 @@ class Run {
     const typed = raw => this.brief(isJson ? raw.replace(/(^| = )"([^"\\]+)"$/, "$1$2") : raw);
     const text = typed(words), answer = typed(said);
     const start = this.momentOfStamp(startEvent, time), end = lasts ? this.momentAtTime(time + lasts) : this.momentOfStamp(endEvent, endTime);
-    const who = this.recorded === undefined ? client : "a client";  // a recording does not know its clients
+    const who = this.isDiagnosed ? "a client" : client;  // a recording does not know its clients
     this.asked.set(id, {id, who, node: node - 1, topic, isPut: topic === "put", key, value, text, time, start, end, outcome, answer,
                         isInternal, notes: [], entryText: this.brief(words)});
     this.lines.push({m: start, operation: id, text: `${who}${node ? ` asks n${node - 1}` : ""}: ${text}`});
@@ -290,7 +293,7 @@ class Run {
   heardDuring({node, start, end}) {
     return this.frames.filter(frame => frame.to === node && frame.fate === ARRIVED && frame.end >= start && (end < 0 || frame.end <= end));
   }
-  isKnown(node) { return (this.recorded ?? node) === node; }
+  isKnown(node, m) { return !this.stateAt(node, m).unrecorded; }
   termAt(state, index) { return state.log.find(run => run.from <= index && index < run.to)?.term ?? 0; }
   seconds(m) { return (this.times[m] / 1e6).toFixed(6) + " s"; }
 }

@@ -1,7 +1,7 @@
 // Says in sentences what a scenario has done: its steps, their faults, its expectations, and how the run has ended.
 // sim/picture/story_json.h writes `run.story`, and moments.js describes a fact.
 /* global DONE, FIRST_LOSS, LEADER, grouped, listed, nodeList, withAnswer, statesAt, isRunning,
-   nodesWhere, isMajority, leaderReachText */
+   nodesWhere, isMajority, leaderReachText, isDiagnosis */
 /* eslint no-unused-vars: ["error", {"varsIgnorePattern": "^(scenarioFacts|faultsInBrief)$"}] */
 
 const MET = 0, HELD = 1, FAILED = 2;  // ExpectationMoment::Outcome
@@ -166,6 +166,7 @@ function expectationFact(run, {time, since, outcome, line, kind, that, after, un
 
 // The counts are the checkers' own, and cover the whole run.
 function checkedFact(run) {
+  if (run.isReal) return {text: `The run has passed on real processes.${run.skippedInvariants.length ? ` Not checked: ${listed(run.skippedInvariants)}.` : ""}`};
   const tested = run.guarantees.filter(each => each.count > 0), untested = run.guarantees.filter(each => each.count === 0);
   const names = guarantees => listed(guarantees.map(each => each.name));
   return {title: tested.map(each => `${each.name}: ${each.count.toLocaleString("en")} ${each.of}`).join("\n"),
@@ -181,7 +182,7 @@ function outcomeText(run) {
   const commits = statesAt(run, run.lastMoment).filter(isRunning).map(state => state.commit);
   const isLevel = commits.length > 1 && commits.every(commit => commit === commits[0]);
   return [run.keepsQuorum && "The quorum was never lost: a majority of the voters was always running and connected.",
-          run.probeStart < Infinity && "At the end, the simulator has tested the cluster with a write of its own.",
+          run.probeStart < Infinity && `At the end, ${run.isReal ? "vesper-sim" : "the simulator"} has tested the cluster with a write of its own.`,
           isLevel && `All ${commits.length} running nodes have committed up to entry ${commits[0]}.`].filter(Boolean).join(" ");
 }
 
@@ -190,6 +191,7 @@ function endFacts(run) {
   if (run.later) return [{...end, text: "The picture ends here."}];
   if (run.isStopped) return [{...end, text: "The run was stopped here, before its final checks."}];
   if (run.violation) return [{...end, verdict: "bad", text: `The run fails: ${run.violation}.`}];
+  if (run.isDiagnosed) return [{...end, text: "The recordings end."}];
   if (!run.hasScenario || run.isOfProgram) return [{...end, text: "The run ends."}];
   const code = run.story.final;
   const expected = code ? [{...end, verdict: "good", lead: "Expected at the end:", code, gloss: namedNodeText(run, code)}] : [];
@@ -200,7 +202,7 @@ function endFacts(run) {
 }
 
 function scenarioFacts(run) {
-  const faults = grouped(run.faults, fault => run.times[fault.m]);
+  const faults = grouped(run.faults.filter(fault => !isDiagnosis(run, fault)), fault => run.times[fault.m]);
   const steps = run.story.steps.map(step => ({
     m: run.momentAtTime(step.time), topic: "step", line: step.line, name: step.name, action: step.hasEffect ? step.action : "no effect",
     key: step.name || run.story.comments[step.line] ? `step ${step.line} ${step.name}` : "step",

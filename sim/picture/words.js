@@ -4,9 +4,9 @@ const escaped = text => String(text).replace(/[&<>"]/g, c => `&#${c.charCodeAt(0
 
 const namesOf = nodes => nodes.map(node => "n" + node).join(" ");
 const whoAndWhere = ({who, node, isInternal}) => node < 0 || isInternal ? who : `${who} at n${node}`;
-const roleOf = state => !state.begun ? "unused" : !state.up ? "down" : state.stopped ? "stopped" : state.paused ? "paused"
-    : ROLES[state.role];
-const knownStates = () => [...run.states.keys()].filter(node => run.isKnown(node)).map(node => [node, run.stateAt(node, cursor)]);
+const roleOf = state => !state.begun ? "unused" : !state.up ? "down" : state.stopped ? "stopped" : state.stalled ? "stalled"
+    : state.paused ? "paused" : ROLES[state.role];
+const knownStates = () => [...run.states.keys()].filter(node => run.isKnown(node, cursor)).map(node => [node, run.stateAt(node, cursor)]);
 
 // A node goes by the members in its own log, which may lag behind the leader's.
 function nonVoterText(node, {members}) {
@@ -126,11 +126,12 @@ function describeTopic(line) {
   return p;
 }
 function describeResult() {
-  document.title = $("name").textContent = run.scenario + (run.recorded === undefined ? `, seed ${run.seed}` : "");
+  document.title = $("name").textContent = run.scenario + (run.isDiagnosed ? "" : `, seed ${run.seed}`) +
+      (run.isReal && run.hasScenario ? ", on real processes" : "");
   const isHistory = run.violation === "linearizability" && causes.operations.size;
   $("verdict").className = run.violation ? "bad" : "good";
   $("verdict").textContent = run.violation ? "failed: " + run.violation : run.isOfProgram ? "the cluster's side"
-      : run.isStopped ? "stopped" : "passed";
+      : run.isStopped ? "stopped" : run.isDiagnosed ? "replayed" : "passed";
   $("go").textContent = run.isOfProgram && run.faults.length ? "fault" : run.violation ? "violation" : "end";
   $("led").nextSibling.textContent = run.isOfProgram ? " only calls and faults" : " only what led to it";
   $("led").checked = switches.led = hasCauses();

@@ -1,10 +1,6 @@
-// Tells an observer of simulated worlds, such as a picture, what a replayed node does. A recording
-// knows only one end of each frame: a received frame is told as sent at the same instant, and a
-// sent frame is never told to arrive. sim/replay/replay.cc owns one.
+// Hears what a replayed node does. A survey (survey.h) and a time line (timeline.h) each derive
+// their own narrator. The base class ignores everything.
 #pragma once
-
-#include <cstdint>
-#include <optional>
 
 #include "sim/world/observer.h"
 
@@ -12,27 +8,24 @@ namespace vesper::sim {
 
 class Narrator {
  public:
-  // The observer must outlive this object; nullptr: nothing is told.
-  Narrator(WorldObserver* observer, NodeId node) : observer_(observer), node_(node) {}
+  virtual ~Narrator() = default;
 
+  virtual void read_clock(Instant /*reading*/) {}
+  virtual void sent(NodeId /*to*/, ByteView /*frame*/) {}
+  // Only for a frame that can be decoded.
+  virtual void received(NodeId /*from*/, ByteView /*frame*/) {}
+  virtual void asked(RequestId /*id*/, const node::Request& /*request*/) {}
+  virtual void answered(RequestId /*id*/, const node::Answer& /*answer*/) {}
+
+  // For all that an observer of simulated worlds can take as it is.
   template <auto kCall, class... Arguments>
   void tell(const Arguments&... arguments) const {
     if (observer_ != nullptr) (observer_->*kCall)(now_, arguments...);
   }
 
-  // The observer's time starts at the first reading.
-  void set_clock(Instant reading);
-  void sent(NodeId to, ByteView frame);
-  void received(const SharedBytes& frame);
-  void asked(RequestId id, const node::Request& request) const;
-  void completed(const storage::DiskDone& done) const;
-
- private:
-  WorldObserver* observer_;
-  NodeId node_;
-  std::optional<std::uint64_t> first_reading_;
+ protected:
+  WorldObserver* observer_ = nullptr;
   Instant now_;
-  std::uint64_t frames_ = 0;
 };
 
 }  // namespace vesper::sim

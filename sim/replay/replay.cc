@@ -11,40 +11,6 @@ namespace {
 
 using node::RecordKind;
 
-struct Life {
-  std::string sources;
-  node::NodeConfig config;
-  Random random{0};
-};
-
-Result<Life> read_beginning(node::RecordingReader& reader, std::string_view program) {
-  if (reader.next() != RecordKind::kBegin) {
-    if (reader.damage()) return *reader.damage();
-    if (!reader.status().ok()) return reader.status().error();
-    return invalid(
-        fmt::format("no complete turn from offset {} on: the recording ends in its "
-                    "first turn (--unfinished replays that part)",
-                    node::kRecordingHeaderBytes));
-  }
-  ByteReader& in = reader.fields();
-  const std::string_view recorded_by = as_text(in.sized());
-  const std::string_view sources = as_text(in.sized());
-  const std::uint64_t seed = in.u64();
-  const ByteView encoded = in.sized();
-  if (in.ok() && recorded_by != program) {
-    return Error{ErrorCode::kMismatch,
-                 fmt::format("at offset {}: recorded by version {}, this program is {}: a replay "
-                             "needs the same version",
-                             reader.offset(), recorded_by, program)};
-  }
-  auto config = node::decode_config(encoded);
-  if (!in.ok() || !config.ok()) {
-    reader.refuse();
-    return reader.status().error();
-  }
-  return Life{std::string(sources), std::move(config.value()), Random(seed)};
-}
-
 // Drives the node between two records, as its owner does in production (net/runtime.cc).
 void go_on(RecordKind kind, node::Node& node, ReplayWorld& world) {
   switch (kind) {
@@ -70,33 +36,84 @@ void go_on(RecordKind kind, node::Node& node, ReplayWorld& world) {
 
 }  // namespace
 
-Result<Replayed> replay(ByteView file, const ReplayOptions& options) {
-  auto opened = node::RecordingReader::open(file);
-  if (!opened.ok()) return opened.error();
-  node::RecordingReader& reader = opened.value();
-  if (options.unfinished) reader.go_on_unfinished();
-  auto life = read_beginning(reader, options.program);
-  if (!life.ok()) return life.error();
+NodeReplay::NodeReplay(node::RecordingReader reader, const ReplayOptions& options,
+                       Narrator& narrator)
+    : reader_(std::move(reader)),
+      options_(options),
+      narrator_(narrator),
+      world_(std::make_unique<ReplayWorld>(reader_, options_, narrator, result_)) {
+  if (options.unfinished) reader_.go_on_unfinished();
+  result_.is_cut = reader_.is_cut();
+}
 
-  Replayed result;
-  result.is_cut = reader.is_cut();
-  result.sources = life.value().sources;
-  Narrator narrator(options.observer, life.value().config.id);
-  ReplayWorld world(reader, options, narrator, result);
-  node::Node node(std::move(life.value().config), world.environment(life.value().random));
-  const Status started = node.open();
-  if (started.ok()) narrator.tell<&WorldObserver::on_opened>(node);
-  world.opened(started);
-  if (started.ok() && !world.is_over()) world.turn_ended(node);
-  while (true) {
-    narrator.tell<&WorldObserver::on_event_end>(result.events);
-    if (world.is_over()) break;
-    const RecordKind kind = world.next();
-    if (kind != RecordKind::kNone) go_on(kind, node, world);
+NodeReplay::~NodeReplay() = default;
+
+Result<std::unique_ptr<NodeReplay>> NodeReplay::open(ByteView file, const ReplayOptions& options,
+                                                     Narrator& narrator) {
+  auto reader = node::RecordingReader::open(file);
+  if (!reader.ok()) return reader.error();
+  std::unique_ptr<NodeReplay> replay(new NodeReplay(std::move(reader.value()), options, narrator));
+  VESPER_TRY(replay->read_beginning());
+  return replay;
+}
+
+Status NodeReplay::read_beginning() {
+  if (reader_.next() != RecordKind::kBegin) {
+    if (reader_.damage()) return *reader_.damage();
+    if (!reader_.status().ok()) return reader_.status().error();
+    return invalid(
+        fmt::format("no complete turn from offset {} on: the recording ends in its "
+                    "first turn (--unfinished replays that part)",
+                    node::kRecordingHeaderBytes));
   }
-  if (!reader.status().ok()) return reader.status().error();
-  if (!result.is_stopped && !result.difference) result.damage = reader.damage();
+  ByteReader& in = reader_.fields();
+  const std::string_view recorded_by = as_text(in.sized());
+  result_.sources = as_text(in.sized());
+  result_.seed = in.u64();
+  const ByteView encoded = in.sized();
+  if (in.ok() && recorded_by != options_.program) {
+    return Error{ErrorCode::kMismatch,
+                 fmt::format("at offset {}: recorded by version {}, this program is {}: a replay "
+                             "needs the same version",
+                             reader_.offset(), recorded_by, options_.program)};
+  }
+  auto config = node::decode_config(encoded);
+  if (!in.ok() || !config.ok()) {
+    reader_.refuse();
+    return reader_.status().error();
+  }
+  config_ = std::move(config.value());
+  return {};
+}
+
+bool NodeReplay::step() {
+  if (node_ != nullptr) {
+    const RecordKind kind = world_->next();
+    if (kind != RecordKind::kNone) go_on(kind, *node_, *world_);
+    return kind != RecordKind::kNone;
+  }
+  node_ = std::make_unique<node::Node>(config_, world_->environment(Random(result_.seed)));
+  const Status started = node_->open();
+  if (started.ok()) narrator_.tell<&WorldObserver::on_opened>(*node_);
+  world_->opened(started);
+  if (started.ok() && !world_->is_over()) world_->turn_ended(*node_);
+  return true;
+}
+
+Result<Replayed> NodeReplay::result() const {
+  if (!reader_.status().ok()) return reader_.status().error();
+  Replayed result = result_;
+  if (!result.is_stopped && !result.difference) result.damage = reader_.damage();
   return result;
+}
+
+Result<Replayed> replay(ByteView file, const ReplayOptions& options) {
+  Narrator silent;
+  const auto opened = NodeReplay::open(file, options, silent);
+  if (!opened.ok()) return opened.error();
+  while (opened.value()->step()) {
+  }
+  return opened.value()->result();
 }
 
 }  // namespace vesper::sim

@@ -4,10 +4,13 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 
+#include "core/record/reader.h"
+#include "sim/replay/narrator.h"
 #include "sim/run/trace.h"
 
 namespace vesper::sim {
@@ -23,8 +26,6 @@ struct ReplayOptions {
   bool unfinished = false;
   // Gets a line for each input and output; nullptr: no trace.
   TraceSink* trace = nullptr;
-  // Sees the node as if it ran in a simulated world; nullptr: nobody does.
-  WorldObserver* observer = nullptr;
 };
 
 struct ReplayDifference {
@@ -36,6 +37,7 @@ struct ReplayDifference {
 
 struct Replayed {
   std::string sources;       // identifies the source code of the program that recorded
+  std::uint64_t seed = 0;    // is drawn for each life of a node
   std::uint64_t events = 0;  // records
   std::uint64_t turns = 0;   // completed turns without a difference
   std::uint64_t frames = 0;
@@ -52,6 +54,39 @@ struct Replayed {
   std::optional<Error> damage;
 };
 
+class ReplayWorld;
+
+// A replay that its owner drives step by step, so that several can run side by side.
+class NodeReplay {
+ public:
+  // The file's bytes and the narrator must outlive the replay. Errors: as replay().
+  static Result<std::unique_ptr<NodeReplay>> open(ByteView file, const ReplayOptions& options,
+                                                  Narrator& narrator);
+  ~NodeReplay();
+
+  // Replays the start of the node, one input or one turn. False: nothing was left.
+  bool step();
+  const node::NodeConfig& config() const { return config_; }
+  // Requires: a step has been replayed.
+  const node::Node& node() const { return *node_; }
+  const Replayed& so_far() const { return result_; }
+  // Requires: step() has returned false.
+  Result<Replayed> result() const;
+
+ private:
+  NodeReplay(node::RecordingReader reader, const ReplayOptions& options, Narrator& narrator);
+  Status read_beginning();
+
+  node::RecordingReader reader_;
+  ReplayOptions options_;
+  Narrator& narrator_;
+  Replayed result_;
+  node::NodeConfig config_;
+  std::unique_ptr<ReplayWorld> world_;
+  std::unique_ptr<node::Node> node_;
+};
+
+// Replays a whole recording.
 // Errors: kInvalid (not a recording, or not what a recorder writes), kCorruption, kMismatch
 // (another version of the format or the program). The messages contain the offset.
 Result<Replayed> replay(ByteView file, const ReplayOptions& options);

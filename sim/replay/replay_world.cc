@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "core/base/limits.h"
 #include "core/base/text.h"
 #include "core/node/node.h"
 
@@ -138,16 +139,6 @@ void ReplayWorld::line(const char* direction, std::string_view what) {
 
 // --- Inputs ---
 
-// The time of an input is the reading of the clock that follows it.
-Narrator& ReplayWorld::narrator_of_input() {
-  if (options_.observer == nullptr) return narrator_;
-  node::RecordingReader ahead = reader_;
-  if (ahead.next() == RecordKind::kClock) {
-    narrator_.set_clock(next_reading(read_at_, ahead.fields().varint()));
-  }
-  return narrator_;
-}
-
 void ReplayWorld::opened(const Status& status) {
   if (!expect(RecordKind::kOpened, "has started")) return;
   Status recorded;
@@ -165,9 +156,10 @@ void ReplayWorld::take_frame(node::Node& node) {
   const SharedBytes frame = SharedBytes::copy_of(in.sized());
   if (!in.ok()) return refuse();
   ++result_.frames;
-  narrator_of_input().received(frame);
+  const auto decoded = node::decode_frame(frame);
+  if (decoded.ok() && decoded.value().from.value() < limits::kNodeIds)
+    narrator_.received(decoded.value().from, frame.view());
   if (options_.trace != nullptr) {
-    const auto decoded = node::decode_frame(frame);
     const std::string from =
         decoded.ok() ? fmt::format("from n{} ", decoded.value().from.value()) : std::string();
     line("<", from + describe_frame(frame.view()));
@@ -181,7 +173,7 @@ void ReplayWorld::take_request(node::Node& node) {
   const std::optional<node::Request> request = node::decode_request(in.sized());
   if (!in.ok() || !request) return refuse();
   ++result_.requests;
-  narrator_of_input().asked(id, *request);
+  narrator_.asked(id, *request);
   if (options_.trace != nullptr) {
     line("<", one_line(fmt::format("request {}: {}", id.value(), describe(*request))));
   }
@@ -217,7 +209,8 @@ void ReplayWorld::take_done(node::Node& node) {
   }
   if (!in.ok()) return refuse();
   ++result_.completions;
-  narrator_of_input().completed(done);
+  if (done.status.ok() && done.batch.lane == storage::DiskLane::kLog)
+    narrator_.tell<&WorldObserver::on_log_durable>(result_.view.id, ticket);
   if (options_.trace != nullptr) {
     line("<", fmt::format("batch {} of lane {} is done: {}", ticket, lane, text_of(done.status)));
   }
@@ -233,7 +226,7 @@ Instant ReplayWorld::read_clock() {
   }
   read_at_ = next_reading(read_at_, change);
   ++result_.readings;
-  narrator_.set_clock(read_at_);
+  narrator_.read_clock(read_at_);
   if (options_.trace != nullptr) line("<", "clock");
   return read_at_;
 }
@@ -309,7 +302,7 @@ void ReplayWorld::output(RecordKind kind, std::uint64_t hash, Words words) {
 }
 
 void ReplayWorld::send(NodeId to, ByteView frame) {
-  narrator_.sent(to, frame);
+  if (to.value() < limits::kNodeIds) narrator_.sent(to, frame);
   output(RecordKind::kSent, node::hash_of_frame(to, frame),
          [&] { return fmt::format("to n{} {}", to.value(), describe_frame(frame)); });
 }
@@ -338,7 +331,7 @@ void ReplayWorld::submit(storage::DiskBatch batch) {
 }
 
 void ReplayWorld::answer(RequestId request, const node::Answer& answer) {
-  narrator_.tell<&WorldObserver::on_answer>(OperationId(request.value()), answer);
+  narrator_.answered(request, answer);
   output(RecordKind::kAnswered, node::hash_of_answer(request, answer), [&] {
     return one_line(fmt::format("answer to {}: {}", request.value(), describe(answer)));
   });

@@ -76,7 +76,6 @@ class ReplayWorld final : public node::Network,
   };
 
   Instant read_clock();
-  Narrator& narrator_of_input();
   bool expect(node::RecordKind kind, const char* does);
   template <class Words>
   void output(node::RecordKind kind, std::uint64_t hash, Words words);

@@ -6,6 +6,8 @@ records, the core must do exactly the same again.
 import glob
 import os
 import re
+import shutil
+import time
 
 from support import browser
 from support.harness import Cluster, check, check_equal, flip, get, main, run, wait_until
@@ -88,10 +90,67 @@ def all_that_nodes_recorded_replays_alike(programs):
               f"{size // 1024} KiB", flush=True)
 
         page = os.path.join(cluster.dir, "replay.html")
-        check_equal(replay(cluster, max(records, key=os.path.getsize), "--html", page).returncode, 0, "a replay with a picture")
+        for drawn in [max(records, key=os.path.getsize)], records:
+            check_equal(replay(cluster, *drawn, "--html", page).returncode, 0, "a replay with a picture")
+            if browser.PROGRAM:
+                with browser.Browser() as tab:
+                    browser.check_picture(tab, page)
+
+
+def one_picture_explains_an_incident(programs):
+    with Cluster(programs, nodes=3) as cluster:
+        for node in range(3):
+            start_recording(cluster, node)
+        paused = cluster.wait_settled()
+        cluster.pause(paused)
+        time.sleep(1)
+        wait_until(lambda: (cluster.leader_now() or (paused,))[0] != paused, "another node leads")
+        cluster.resume(paused)
+        killed = cluster.wait_settled()
+        cluster.kill(killed)
+        cluster.wait_settled()
+        start_recording(cluster, killed)
+        cluster.wait_settled()
+        for node in range(3):
+            cluster.kill(node)
+        records = sorted(glob.glob(record_of(cluster, "*") + "*"), reverse=True)
+        page = os.path.join(cluster.dir, "incident.html")
+
+        done = replay(cluster, *records, "--html", page)
+        check_equal((done.returncode, re.findall(r"^PASS record=(\S+)", done.stdout, re.MULTILINE), done.stderr),
+                    (0, records, ""), "the status, the verdicts and the notes")
         if browser.PROGRAM:
             with browser.Browser() as tab:
-                browser.check_picture(tab, page)
+                tab.open(page)
+                story = " ".join(browser.check_moments(tab))
+                check(re.search(rf"n{paused} \(leader of term \d+\) stalls: its process does not run for [\d.]+ s.*"
+                                rf"n{killed} is elected.*The recording of n{killed} \(leader.*n{killed} starts again",
+                                story, re.DOTALL), f"the moments tell the incident: {story}")
+                tab.value(f"goToMoment(run.moments.find(each => run.stateAt({paused}, each.m).stalled))")
+                check("stalled" in browser.painted(tab), "the node's row shows the stall")
+
+        first, second = records_of(cluster, killed)
+        check(replay(cluster, first).stderr.endswith(f"are left out: {second}\n"), "a note names the other life")
+        flip(second, 600)
+        done = replay(cluster, *records, "--html", page)
+        check_equal((done.returncode, done.stdout.count("PASS "), "picture: " in done.stdout), (2, 3, True),
+                    "the status, the verdicts and the picture beside a damaged recording")
+
+
+def recordings_that_do_not_belong_together_are_refused(programs):
+    with Cluster(programs, nodes=1) as one, Cluster(programs, nodes=1) as other:
+        for cluster in one, other:
+            start_recording(cluster, 0)
+            cluster.wait_leader()
+            cluster.terminate(0)
+        own, foreign, served = record_of(one, 0), record_of(other, 0), os.path.join(one.dir, "served.rec")
+        run([programs.vesper_sim, "serve", "--no-faults", "--record", served, "--", "true"], cwd=one.dir)
+
+        for words, why in [([shutil.copy(own, own + ".copy")], "are the same recording"), ([own], "are the same recording"),
+                           ([foreign], "are from different clusters"), ([served], "replay it alone"),
+                           ([foreign, "--until", "5"], "count within one recording")]:
+            done = replay(one, own, *words)
+            check(done.returncode == 2 and why in done.stderr, f"{words}: {done}")
 
 
 def a_record_is_never_written_over_and_says_where_it_is_bad(programs):
@@ -139,5 +198,6 @@ def a_node_serves_where_its_record_cannot_be_written(programs):
 
 
 if __name__ == "__main__":
-    main([all_that_nodes_recorded_replays_alike, a_record_is_never_written_over_and_says_where_it_is_bad,
+    main([all_that_nodes_recorded_replays_alike, one_picture_explains_an_incident,
+          recordings_that_do_not_belong_together_are_refused, a_record_is_never_written_over_and_says_where_it_is_bad,
           a_node_serves_where_its_record_cannot_be_written])

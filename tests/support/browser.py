@@ -108,7 +108,7 @@ def check_states(tab):
             role, term, vote, *indexes, terms = said
             shown_role, *shown = table[f"n{node}"]
             where = f"event {event}: n{node} said {said}, and the page shows {shown_role} {shown}"
-            assert shown_role in (("follower", "pre-candidate", "candidate", "leader")[role], "paused", "stopped"), where
+            assert shown_role in (("follower", "pre-candidate", "candidate", "leader")[role], "paused", "stalled", "stopped"), where
             assert shown == [str(term), f"n{vote - 1}" if vote else "–", *map(str, indexes)], where
             state = tab.value(f"run.stateAt({node}, cursor)")
             assert terms == sum(part["term"] * len(range(max(part["from"], state["base"] + 1), part["to"]))

@@ -10,12 +10,15 @@
 
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/files.h"
+#include "apps/vesper-sim/mapped_file.h"
 #include "apps/vesper-sim/watch.h"
 #include "core/base/check.h"
+#include "core/base/version.h"
 #include "sim/picture/cluster_state.h"
 #include "sim/picture/pack.h"
 #include "sim/picture/page.h"
 #include "sim/picture/picture.h"
+#include "sim/replay/timeline.h"
 
 namespace vesper::app {
 
@@ -131,24 +134,37 @@ Status check_scenario_output(const std::string& scenario_file, const std::string
       input);
 }
 
-bool write_picture_of_replay(ByteView recording, const std::string& name,
-                             sim::ReplayOptions options, const sim::Replayed& known,
+bool write_picture_of_replay(std::span<const ByteView> recordings, const std::string& name,
+                             const sim::ReplayOptions& options, const sim::RunResult& result,
                              const std::string& file) {
-  sim::Picture picture(known.events - std::min(known.events, sim::Picture::kEventsMost));
-  options.trace = nullptr;
-  options.observer = &picture;
-  VESPER_CHECK(sim::replay(recording, options).ok());
-  sim::RunResult result;
-  if (known.difference) {
-    result.violation = "the replay differs";
-    result.detail = known.difference->what;
-  } else if (known.damage) {
-    result.violation = "the recording is damaged";
-    result.detail = known.damage->message;
-  }
-  if (!write_json(file, picture.json(name, result, known.view.id), Readers::kOwner)) return false;
+  const std::string json = sim::picture_of_recordings(recordings, options, name, result);
+  if (!write_json(file, json, Readers::kOwner)) return false;
   fmt::print("picture: {}\n", file);
   return true;
+}
+
+bool write_picture_of_real_run(const std::vector<std::string>& recordings,
+                               const Surroundings& around, const std::string& file,
+                               std::FILE* notes) {
+  const sim::ReplayOptions options{.program = kVesperVersion};
+  std::vector<ByteView> files;
+  for (const std::string& name : recordings) {
+    const auto mapped = MappedFile::open(name);
+    if (mapped.ok()) files.push_back(mapped.value().bytes());
+    const auto replayed = mapped.ok() ? sim::replay(files.back(), options) : mapped.error();
+    const std::string flaw = flaw_of(replayed);
+    if (notes != nullptr && !flaw.empty())
+      fmt::print(notes, "the picture lacks all or a part of {}: {}\n", name, flaw);
+  }
+  if (!write_json(file, sim::picture_of_real_run(files, options, around))) return false;
+  if (notes != nullptr) fmt::print(notes, "picture: {}\n", file);
+  return true;
+}
+
+std::string flaw_of(const Result<sim::Replayed>& replayed) {
+  if (!replayed.ok()) return replayed.error().message;
+  const sim::Replayed& known = replayed.value();
+  return known.difference ? known.difference->what : known.damage ? known.damage->message : "";
 }
 
 }  // namespace vesper::app

@@ -2,9 +2,12 @@
 #pragma once
 
 #include <cstdio>
+#include <span>
 #include <string>
+#include <vector>
 
 #include "sim/replay/replay.h"
+#include "sim/replay/surroundings.h"
 #include "sim/run/runner.h"
 
 namespace vesper::app {
@@ -21,9 +24,20 @@ bool write_picture_beside(const sim::Scenario& scenario, const sim::RunResult& k
                           const std::string& scenario_file, std::FILE* notes = stdout);
 // check_outputs() for the scenario that --out names, and for the picture beside that scenario.
 Status check_scenario_output(const std::string& scenario_file, const std::string& input = {});
-// Repeats a replay that ended with `known`.
-bool write_picture_of_replay(ByteView recording, const std::string& name,
-                             sim::ReplayOptions options, const sim::Replayed& known,
+
+// Draws recordings of vesperd on one time line (sim/replay/timeline.h). `result`: what is wrong
+// with them, if anything.
+bool write_picture_of_replay(std::span<const ByteView> recordings, const std::string& name,
+                             const sim::ReplayOptions& options, const sim::RunResult& result,
                              const std::string& file);
+
+using sim::Surroundings;
+// The same for a run on real processes. `recordings`: the files of all lives of all nodes. The
+// picture leaves out a file that is missing or unusable, and `notes` says so.
+bool write_picture_of_real_run(const std::vector<std::string>& recordings,
+                               const Surroundings& around, const std::string& file,
+                               std::FILE* notes);
+// Why the picture lacks all or a part of this recording; empty if the replay has passed.
+std::string flaw_of(const Result<sim::Replayed>& replayed);
 
 }  // namespace vesper::app
