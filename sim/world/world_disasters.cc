@@ -5,6 +5,7 @@
 #include "core/offline/restoration.h"
 #include "core/raft/raft.h"
 #include "core/snapshot/loader.h"
+#include "core/storage/disk_plan.h"
 #include "core/storage/notes.h"
 #include "sim/world/named.h"
 #include "sim/world/world.h"
@@ -94,8 +95,10 @@ void World::restore(NodeId node, const RestoreOrder& order) {
   const StoreContents promised = contents_of(backup.machine.store());
 
   machine.disk.wipe();
+  // Like vesperctl, fit the first WAL segment to the disk.
+  const auto wal = storage::DiskPlan(machine.disk.measure()).fitted(config().node.wal);
   node::Restoration restoration =
-      node::restoration_of_member(backup, initial, node, incarnation, gap, config().node.wal);
+      node::restoration_of_member(backup, initial, node, incarnation, gap, wal);
   std::vector<storage::DiskOp> all;
   for (auto ops = restoration.next_batch(); !ops.empty(); ops = restoration.next_batch())
     std::ranges::move(ops, std::back_inserter(all));
