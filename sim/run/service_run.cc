@@ -109,9 +109,12 @@ void ServiceRun::probe_way_out(const ProgressProbe& how) {
   for (const std::uint64_t each : {store.quota.value(), store.memory_limit.value() / 8}) {
     if (each != 0) limit = std::min(limit, each);
   }
-  const auto bytes = static_cast<std::size_t>(std::min<std::uint64_t>(4096, limit / 8));
+  std::uint64_t bytes = std::min<std::uint64_t>(4096, limit / 8);
+  // The value takes at most a hundredth of a disk.
+  for (const NodeId id : order)
+    bytes = std::min(bytes, world.disk(id).size().value_or(UINT64_MAX) / 100);
   for (const NodeId id : order) {
-    const auto failure = client.try_way_out(id, bytes);
+    const auto failure = client.try_way_out(id, static_cast<std::size_t>(bytes));
     if (!failure || world.members().find(id) == nullptr) continue;
     violations_.set_now(world.now());
     return violations_.report(
