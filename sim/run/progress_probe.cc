@@ -104,13 +104,16 @@ std::optional<std::string> disagreement(const World& world, const Group& group, 
   return std::nullopt;
 }
 
-// If the leader reaches all voters, it must go by the memory of the smallest.
+// If the leader reaches all voters in its log, it must go by the memory of the smallest.
 std::optional<std::string> wrong_memory_limit(const World& world, const Group& group,
                                               NodeId leader) {
   if (world.config().node.store.memory_limit == 0) return std::nullopt;
   const Works is_healthy = at_least(world, Reach::kFair);
   std::uint64_t least = UINT64_MAX;
-  for (const NodeId voter : group.voters.back()) {
+  const raft::Configuration& members = world.node(leader).raft()->configuration();
+  for (const raft::Member& each : members.members()) {
+    const NodeId voter = each.id;
+    if (!members.is_voter(voter)) continue;
     if (!raft::has(group.nodes, voter) || !is_healthy(voter, voter) || !is_healthy(leader, voter))
       return std::nullopt;
     least = std::min(least, world.node(voter).memory().usable);
