@@ -82,12 +82,15 @@ std::optional<std::string> disagreement(const World& world, const Group& group, 
     return fmt::format("n{} has not applied its whole log", leader.value());
   if (auto wrong = wrong_profile(world, leader, leader)) return wrong;
   const raft::Configuration& members = world.node(leader).raft()->configuration();
-  for (const NodeId node : group.nodes) {
+  for (const NodeId node : all_machines(world.config())) {
     if (node == leader || members.find(node) == nullptr || !takes_part(world, node)) continue;
+    // After a restore, a new member follows the leader before it has the entries to join its group.
+    const node::NodeView& view = world.view(node);
+    const bool follows = view.cluster == first.cluster && view.leader == leader;
+    if (!follows && !raft::has(group.nodes, node)) continue;
     if (has_broken_disk(world, node) ||
         std::min(reach_of(world, node), reach_between(world, leader, node)) < least)
       continue;
-    const node::NodeView& view = world.view(node);
     if (view.doubt) return fmt::format("n{} is in doubt about its log", node.value());
     if (view.applied != first.applied) {
       return fmt::format("n{} has applied {} and the leader n{} {}", node.value(),

@@ -156,7 +156,8 @@ void ServiceRun::probe(const ProgressProbe& how) {
                        {.nodes = {id}, .witnesses = witnesses});
   };
   probe_way_out(how);
-  // Reset the network to its defaults, because over slow links even a healthy call may time out.
+  // Reset delays and losses to their defaults, because over slow links even a healthy call may time
+  // out. Each link keeps the bandwidth that the scenario has given it.
   world.set_network({});
   Probe& client = parts_->prober(how);
   for (const NodeId id : healthy) {
