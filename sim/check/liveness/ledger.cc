@@ -1,5 +1,7 @@
 #include "sim/check/liveness/ledger.h"
 
+#include <utility>
+
 #include "sim/world/world.h"
 
 namespace vesper::sim {
@@ -32,11 +34,11 @@ bool has_recorded_directory(const World& world, NodeId node) {
 
 void FaultLedger::on_start(Instant at, NodeId node, std::uint64_t life) {
   Node& of = nodes_[node.value()];
-  of.life = life;
+  // A process that only takes a new id keeps its directory, which a mount may already cover.
+  if (std::exchange(of.life, life) != life) of.was_covered = false;
   of.changed_at = at;
   of.stop.reset();
   of.error.reset();
-  of.was_covered = false;
   of.was_full = of.full.has_value();
 }
 
@@ -47,6 +49,7 @@ void FaultLedger::on_renamed(Instant at, NodeId former, NodeId node) {
   now.stalled = before.stalled;
   now.full = before.full;
   now.was_covered = before.was_covered;
+  now.life = before.life;
   now.changed_at = at;
   before.wiped = before.wiped.value_or(at);
 }
