@@ -233,7 +233,9 @@ void LoadChecker::watch_member(const World& world, NodeId member) {
     return Capacity(config_, leader, member)
         .time_for({1, std::min<std::uint64_t>(later, config_.node.raft.append_bytes_max)});
   };
-  if (reached >= race.goal) {
+  // A member learns of commits from its leader. A new leader may not know that `race.goal` is
+  // committed until a quorum has its whole log.
+  if (reached >= std::min(race.goal, world.view(leader).commit)) {
     if (race.needs_snapshot) marks_.hit("member caught up over a slow link");
     race = begin_race(world, member);
   } else if (is_outgrown(member) || is_outgrown(leader)) {
