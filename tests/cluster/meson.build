@@ -19,7 +19,8 @@ foreach name : ['document', 'rest', 'failover', 'data_dir', 'vesperctl', 'sessio
                 'late_volume', 'next_steps', 'tunnel', 'migration', 'init', 'old_copies', 'abandoned',
                 'descendants', 'fork_advice', 'strangers', 'relay', 'long_list',
                 'kv', 'kv_faults', 'kv_watch', 'typed_input', 'output_files', 'process', 'dead_address',
-                'doctor_directory', 'doctor_machine', 'doctor_maintenance', 'doctor_quorum', 'doctor_volume', 'both_apis']
+                'doctor_directory', 'doctor_machine', 'doctor_maintenance', 'doctor_quorum', 'doctor_volume', 'both_apis',
+                'elections']
   suites = ['cluster'] + (name in over_each_api ? ['api'] : []) + (name in with_threads ? ['threads'] : [])
   suites += name in short ? ['short'] : []
   test('cluster_' + name, python,
