@@ -93,7 +93,7 @@ TEST_CASE("a voter confirms that its leader was silent, unless the voter was pau
   };
 
   CHECK(asked_after(ms(500)) ==
-        "follower: saw a higher term from n2 after its leader was silent for 500 ms");
+        "follower: saw a higher term from n2 after the old leader was silent for 500 ms");
   CHECK(asked_after(ms(2000)) ==
         "follower: did not run for 2000 ms, and then saw a higher term from n2");
 }

@@ -64,7 +64,7 @@ struct Words {
                                 ? kAilments.at(static_cast<std::size_t>(*event.ailment)).label
                                 : ""));
     if (cause == raft::RoleCause::kHigherTerm && silence > Duration())
-      why += fmt::format(" after its leader was silent for {} ms", whole_ms(silence));
+      why += fmt::format(" after the old leader was silent for {} ms", whole_ms(silence));
     if (event.pause == Duration()) return why;
     return fmt::format("did not run for {} ms, and {} {}", whole_ms(event.pause),
                        cause == raft::RoleCause::kPaused ? "therefore" : "then", why);
