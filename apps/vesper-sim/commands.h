@@ -39,13 +39,16 @@ struct RunCommand {
   std::string drawn_file;  // for the scenario with the choices of its seed
   bool json = false;
   bool strict = false;
+  bool real = false;  // on vesperd processes
   Variation variation;
   std::string until;  // a time, the number of an event, or the name of a step; empty: the end
 };
 int run_command(const RunCommand& command);
 // Runs each of them, and prints the total.
 class Junit;
-int run_several(const std::vector<std::string>& names, const RunCommand& command, Junit& junit);
+class RealRunner;
+int run_several(const std::vector<std::string>& names, const RunCommand& command, Junit& junit,
+                const RealRunner* real = nullptr);
 // A run of a scenario's file with the file's own seed, which a shard has recorded.
 struct FinishedRun {
   std::string file;
@@ -73,6 +76,7 @@ struct HuntCommand {
   std::optional<double> minutes;       // instead of `seeds`: run new ones for this time
   ReportOptions report;
   bool strict = false;
+  bool real = false;  // on vesperd processes
   bool stop_at_first = false;
   std::string known_failures;  // a folder of scenarios that run first
   std::string junit_file;
@@ -145,7 +149,8 @@ struct DiffCommand {
   std::string first;
   std::string second;                 // empty: the first scenario
   std::optional<std::uint64_t> seed;  // instead of the files' seeds
-  Variation variation;                // of the second scenario
+  Variation variation;                // of the second scenario; with `real`, of both runs
+  bool real = false;                  // the second run is the first scenario on vesperd processes
 };
 int diff_command(const DiffCommand& command);
 

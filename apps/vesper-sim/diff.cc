@@ -1,4 +1,5 @@
 // `vesper-sim diff`: runs two scenarios, and says on one screen how they and their runs differ.
+// With --real, the two runs are of one scenario, in the simulator and on real processes.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -9,6 +10,9 @@
 #include "apps/standard_output.h"
 #include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/commands.h"
+#include "apps/vesper-sim/interrupt.h"
+#include "apps/vesper-sim/real/limits.h"
+#include "apps/vesper-sim/real/real_runner.h"
 #include "apps/vesper-sim/report/client_report.h"
 #include "apps/vesper-sim/report/verdict_lines.h"
 #include "apps/vesper-sim/scenario_files.h"
@@ -16,6 +20,7 @@
 #include "core/base/hash.h"
 #include "core/base/text.h"
 #include "sim/picture/operation_log.h"
+#include "sim/run/share_text.h"
 #include "sim/run/trace.h"
 #include "sim/scenario/serializer.h"
 #include "sim/scenario/text.h"
@@ -26,6 +31,7 @@ namespace {
 
 constexpr std::size_t kChangedLinesShown = 8;
 constexpr std::size_t kMomentsShown = 12;
+constexpr std::size_t kRealMomentsShown = 30;
 constexpr std::size_t kOutagesShown = 2;
 constexpr std::size_t kMomentColumn = 56;
 
@@ -98,18 +104,21 @@ struct RunMoment {
 class ComparedRun final : private sim::TraceSink, public sim::Trace {
  public:
   using Reader = std::function<void(std::size_t place, std::string_view line)>;
-  ComparedRun(const sim::Scenario& scenario, LastEvent& last, Reader reader)
+  ComparedRun(const sim::Scenario& scenario, LastEvent& last, Reader reader,
+              const RealRunner* real = nullptr)
       : sim::Trace(static_cast<sim::TraceSink&>(*this)), reader_(std::move(reader)) {
-    result = sim::run_scenario(scenario, {.seed = scenario.seed,
-                                          .observers = {this, &last},
-                                          .of_control = {&last},
-                                          .tells_story = true});
+    const sim::RunOptions options{.seed = scenario.seed,
+                                  .observers = {this, &last},
+                                  .of_control = {&last},
+                                  .tells_story = true};
+    result = real != nullptr ? real->run(scenario, options) : sim::run_scenario(scenario, options);
     add_story(result.story);
     std::ranges::stable_sort(moments, {}, &RunMoment::at);
   }
 
-  void on_ready(Instant at, const node::NodeView& view, const raft::Ready& ready) override {
-    sim::Trace::on_ready(at, view, ready);
+  void on_node_event(Instant at, const node::NodeEvent& event) override {
+    sim::Trace::on_node_event(at, event);
+    const node::NodeView& view = event.view;
     if (view.role != node::Role::kLeader || std::exchange(led_[view.id], view.term) == view.term)
       return;
     moments.push_back({at, fmt::format("{} leads term {}", name_of(view.id), view.term.value())});
@@ -171,6 +180,14 @@ std::string moment_cell(const std::vector<RunMoment>& moments, std::size_t place
                         kMomentColumn - 5);
 }
 
+void print_moment_rows(const std::vector<RunMoment>& first, const std::vector<RunMoment>& second,
+                       std::size_t begin, std::size_t end) {
+  for (std::size_t place = begin; place < end; ++place) {
+    fmt::print("{:<{}}{}\n", moment_cell(first, place, place + 1 == end), kMomentColumn,
+               moment_cell(second, place, place + 1 == end));
+  }
+}
+
 // If the lists are too long, they begin just before their first difference.
 void print_moments(const std::vector<RunMoment>& first, const std::vector<RunMoment>& second) {
   const std::size_t all = std::max(first.size(), second.size());
@@ -181,16 +198,11 @@ void print_moments(const std::vector<RunMoment>& first, const std::vector<RunMom
   const std::size_t end = std::min(all, begin + kMomentsShown);
   fmt::print("{:<{}}moments of B:\n", "moments of A:", kMomentColumn);
   if (begin > 0) fmt::print("  after {} equal ones\n", begin);
-  for (std::size_t place = begin; place < end; ++place) {
-    fmt::print("{:<{}}{}\n", moment_cell(first, place, place + 1 == end), kMomentColumn,
-               moment_cell(second, place, place + 1 == end));
-  }
+  print_moment_rows(first, second, begin, end);
 }
 
 int print_outcome(char side, const sim::RunResult& result) {
-  const int status = !result.passed              ? kExitViolation
-                     : has_untested_line(result) ? kExitUndecided
-                                                 : kExitPassed;
+  const int status = exit_status_of(result);
   std::string verdict = status == kExitPassed ? "PASS" : "UNDECIDED: a line has tested nothing";
   if (!result.passed)
     verdict = fmt::format("FAIL violation={} at={}s", result.violation, seconds_text(result.at));
@@ -230,11 +242,78 @@ int compare_runs(const sim::Scenario& first, const sim::Scenario& second, LastEv
   return combined_status(status, print_outcome('B', b.result));
 }
 
+// The cells of a run's column, one for each of kFigureNames.
+constexpr std::array kFigureNames{"",    "verdict", "elections", "succeeded",
+                                  "p50", "p99",     "max",       "longest outage"};
+std::vector<std::string> figure_cells(const char* world, const sim::RunResult& result) {
+  std::vector<std::string> cells{world, verdict_of(result),
+                                 std::to_string(result.marks["checked: election"])};
+  if (const std::optional<sim::ClientFigures>& of = result.clients) {
+    cells.push_back(sim::share_text(of->successes, of->successes + of->failures));
+    for (const Duration time : {of->p50, of->p99, of->max, of->longest_outage.length()})
+      cells.push_back(sim::rounded_time(time));
+  }
+  cells.resize(kFigureNames.size(), "-");
+  return cells;
+}
+
+int compare_worlds(const sim::Scenario& scenario, const std::string& name, const RealRunner& runner,
+                   LastEvent& last) {
+  const auto ignore = [](std::size_t /*place*/, std::string_view /*line*/) {};
+  const ComparedRun simulated(scenario, last, ignore);
+  const ComparedRun real(scenario, last, ignore, &runner);
+  fmt::print("{:<{}}real moments:\n", "simulated moments:", kMomentColumn);
+  const std::size_t all = std::max(simulated.moments.size(), real.moments.size());
+  print_moment_rows(simulated.moments, real.moments, 0, std::min(all, kRealMomentsShown));
+  for (const auto& [figure, left, right] :
+       std::views::zip(kFigureNames, figure_cells("simulated", simulated.result),
+                       figure_cells("real", real.result)))
+    fmt::print("{:<15}{:>11}{:>11}\n", figure, left, right);
+  for (const auto& [world, run] : {std::pair("simulated", &simulated), std::pair("real", &real)}) {
+    const std::string text = run->result.passed ? remark_lines(run->result.remarks)
+                                                : fail_line(name, run->result) + '\n';
+    if (!text.empty()) fmt::print("the {} run:\n{}", world, text);
+  }
+  fmt::print("{}", real_verdict_lines());
+  return combined_status(exit_status_of(simulated.result), exit_status_of(real.result));
+}
+
+int compare_apart(const std::function<int(LastEvent&)>& compare) {
+  std::fflush(stdout);
+  WatchedProcess process([&](WatchedProcess::Shared& shared) {
+    return run_with_output("vesper-sim", kExitBadInput, [&] { return compare(shared.last); });
+  });
+  if (!process.has_started()) return refuse_input("the system refused a process for the runs");
+  if (!process.await_unless_interrupted()) return interrupted_status();
+  if (const std::optional<int> status = process.wait()) return *status;
+  const sim::RunResult failure = process.failure();
+  fmt::print("no comparison, because a run has ended its process: {}\n", failure.detail);
+  return is_undecided(failure) ? kExitUndecided : kExitViolation;
+}
+
+int diff_worlds(const DiffCommand& command) {
+  const Result<sim::Scenario> loaded = command.variation.applied_once(load_scenario(command.first));
+  if (!loaded.ok()) return refuse_input(loaded.error().message);
+  const Status possible = check_for_real_run(loaded.value(), command.first, command.variation);
+  if (!possible.ok()) return refuse_input(possible.error().message);
+  const auto runner = RealRunner::make(true);
+  if (!runner.ok()) return refuse_input(runner.error().message);
+  const sim::Scenario scenario =
+      real::drawn_within_limits(loaded.value(), command.seed.value_or(loaded.value().seed));
+  return compare_apart([&](LastEvent& last) {
+    return compare_worlds(scenario, scenario_stem(command.first), *runner.value(), last);
+  });
+}
+
 }  // namespace
 
 int diff_command(const DiffCommand& command) {
-  if (command.second.empty() && command.variation.settings.empty())
-    return refuse_input("nothing to compare: name a second scenario, or change a key with --set");
+  catch_interrupts();
+  if (command.real) return diff_worlds(command);
+  if (command.second.empty() && command.variation.settings.empty()) {
+    return refuse_input(
+        "nothing to compare: name a second scenario, change a key with --set, or give --real");
+  }
   Result<sim::Scenario> first = load_scenario(command.first);
   if (!first.ok()) return refuse_input(first.error().message);
   Result<sim::Scenario> other = command.second.empty() ? first : load_scenario(command.second);
@@ -242,17 +321,8 @@ int diff_command(const DiffCommand& command) {
   const Result<sim::Scenario> second = command.variation.applied_once(other);
   if (!second.ok()) return refuse_input(second.error().message);
   print_changed_lines(changed_lines(first.value(), second.value()));
-  std::fflush(stdout);
-  WatchedProcess process([&](WatchedProcess::Shared& shared) {
-    return run_with_output("vesper-sim", kExitBadInput, [&] {
-      return compare_runs(first.value(), second.value(), shared.last);
-    });
-  });
-  if (!process.has_started()) return refuse_input("the system refused a process for the runs");
-  if (const std::optional<int> status = process.wait()) return *status;
-  const sim::RunResult failure = process.failure();
-  fmt::print("no comparison, because a run has ended its process: {}\n", failure.detail);
-  return is_undecided(failure) ? kExitUndecided : kExitViolation;
+  return compare_apart(
+      [&](LastEvent& last) { return compare_runs(first.value(), second.value(), last); });
 }
 
 }  // namespace vesper::app

@@ -60,6 +60,11 @@ void add_strict(CLI::App& app, bool& strict) {
                "Counts each run in which a line of the scenario tests nothing as a failure");
 }
 
+CLI::Option& add_real(CLI::App& app, bool& real, const std::string& more = {}) {
+  return *app.add_flag("--real", real,
+                       "Runs the scenario on vesperd processes on loopback, in real time" + more);
+}
+
 void add_tables(CLI::App& app, ReportOptions& report) {
   app.add_flag(
       "--statistics", report.statistics,
@@ -98,6 +103,7 @@ void add_run(CLI::App& app, Work& work) {
                  "name, and prints the nodes, keys and leases")
       ->excludes("--all", "--junit")
       ->type_name("WHEN");
+  add_real(run, command->real).excludes("--all", "--until", "--skip-invariant");
   group(run, "What if", {"--set", "--skip-invariant", "--until"});
   group(run, "Output", {"--trace", "--html", "--write", "--junit", "--json"});
   run.callback([command, &work] { work = [command] { return run_command(*command); }; });
@@ -130,8 +136,9 @@ void add_hunt(CLI::App& app, Work& work) {
       ->excludes(&seeds, &minutes);
   add_strict(hunt, command->strict);
   command->report.jobs = std::clamp<std::uint64_t>(usable_cores(), 1, kJobsMost);
-  add_jobs(hunt, command->report.jobs, "Number of processes (default: one for each usable core)")
-      .default_str("");
+  CLI::Option& jobs = add_jobs(hunt, command->report.jobs,
+                               "Number of processes (default: one for each usable core)");
+  jobs.default_str("");
   hunt.add_flag("--json", command->report.json, "Prints the last line as JSON");
   add_tables(hunt, command->report);
   hunt.add_flag("--stop-at-first", command->stop_at_first,
@@ -160,6 +167,9 @@ void add_hunt(CLI::App& app, Work& work) {
                  ". With several values, such as STEP.for=1s,2s, prints a row for each")
       .excludes(&shard);
   add_skip_option(hunt, command->variation.skipped).excludes(&shard);
+  add_real(hunt, command->real, ". The defaults are then --seeds 1..10 and --jobs 1")
+      .excludes("--minutes", "--max-time", "--shard", "--shrink", "--write-failures",
+                "--known-failures", "--statistics", "--matrix", "--skip-invariant");
   group(hunt, "What if", {"--set", "--skip-invariant"});
   group(hunt, "Search",
         {"--seeds", "--max-time", "--minutes", "--strict", "--jobs", "--stop-at-first",
@@ -167,7 +177,11 @@ void add_hunt(CLI::App& app, Work& work) {
   group(hunt, "Output",
         {"--json", "--statistics", "--matrix", "--write-failures", "--shrink", "--junit"});
   group(hunt, "Sharding", {"--shard", "--out"});
-  hunt.callback([command, &work] { work = [command] { return hunt_command(*command); }; });
+  hunt.callback([command, &work, &seeds, &jobs] {
+    if (command->real && seeds.empty()) command->seeds = "1..10";
+    if (command->real && jobs.empty()) command->report.jobs = 1;
+    work = [command] { return hunt_command(*command); };
+  });
 }
 
 // Turns "2m" into "120".
@@ -456,6 +470,8 @@ void add_diff(CLI::App& app, Work& work) {
   diff.add_option("--seed", command->seed, "Seed to use instead of those in the files")
       ->check(kSeeds);
   add_set_option(diff, command->variation, ". Applies only to B");
+  add_real(diff, command->real, ", and compares that with the simulator. --set then changes both")
+      .excludes("B");
   diff.footer("Exit status: that of the two runs, whether or not they differ.");
   diff.callback([command, &work] { work = [command] { return diff_command(*command); }; });
 }

@@ -16,6 +16,8 @@
 #include "apps/vesper-sim/hunt/jobs.h"
 #include "apps/vesper-sim/interrupt.h"
 #include "apps/vesper-sim/progress.h"
+#include "apps/vesper-sim/real/limits.h"
+#include "apps/vesper-sim/real/real_runner.h"
 #include "apps/vesper-sim/report/client_report.h"
 #include "apps/vesper-sim/report/junit.h"
 #include "apps/vesper-sim/report/picture.h"
@@ -98,6 +100,9 @@ struct Form {
   bool strict = false;
   std::optional<sim::StopPoint> stop;
   std::string until;  // the stop point as the user has written it
+  // Only for a real run, which cannot be repeated to draw its picture.
+  const RealRunner* real = nullptr;
+  std::string picture_file;
 };
 
 // A whole number is an event, even if a step has that name.
@@ -112,26 +117,16 @@ Result<sim::StopPoint> parse_stop_point(const std::string& text, const sim::Scen
       text));
 }
 
-int exit_status_of(const sim::RunResult& result) {
-  if (is_undecided(result) || has_untested_line(result)) return kExitUndecided;
-  return result.passed ? kExitPassed : kExitViolation;
-}
-
-const char* verdict_of(const sim::RunResult& result) {
-  if (!result.state.empty()) return "STOPPED";
-  return exit_status_of(result) == kExitUndecided ? "UNDECIDED" : result.passed ? "PASS" : "FAIL";
-}
-
 // Requires: the run has passed.
 std::string remarks_with_advice(const sim::RunResult& result) {
   return remark_lines(result.remarks).append(has_untested_line(result) ? kAdviceOnUntested : "");
 }
 
-void print_json(const std::string& scenario, const sim::RunResult& result, double wall) {
+void print_json(const Form& form, const sim::RunResult& result, double wall) {
   const RawJson at{seconds_text(result.at)};
   const std::string violation = is_undecided(result) ? "" : result.violation;
   JsonObject json({.is_spaced = true});
-  json.add("result", verdict_of(result)).add("scenario", scenario);
+  json.add("result", verdict_of(result)).add("scenario", form.scenario);
   json.add("seed", result.seed).add("stuck", null_if_empty(result.stuck));
   json.add("unchecked_ms", result.marks["unchecked milliseconds"]);
   json.add("violation", null_if_empty(violation));
@@ -142,13 +137,15 @@ void print_json(const std::string& scenario, const sim::RunResult& result, doubl
   json.add("line", result.line == 0 ? std::nullopt : std::optional(result.line));
   json.add("at", at).add("event", result.event).add("events", result.counts.events);
   json.add("faults", result.counts.faults).add("operations", result.counts.operations);
-  json.add("simulated", at).add("wall", with_decimals(wall, 3));
-  add_remarks(result, json.add("hash", hash_digits(result.hash)));
+  if (form.real == nullptr) json.add("simulated", at);
+  json.add("wall", with_decimals(wall, 3));
+  form.real != nullptr ? add_real_verdict(json) : void(json.add("hash", hash_digits(result.hash)));
+  add_remarks(result, json);
   fmt::print("{}\n", replace_invalid_utf8(json.finish()));
 }
 
 void print_result(const Form& form, const sim::RunResult& result, double wall) {
-  if (form.json) return print_json(form.scenario, result, wall);
+  if (form.json) return print_json(form, result, wall);
   if (!result.passed) {
     fmt::print("{}{}\nreplay: {}\n", form.is_alone ? clients_line(result) : "",
                fail_line(form.scenario, result), form.replay);
@@ -164,10 +161,15 @@ void print_result(const Form& form, const sim::RunResult& result, double wall) {
         form.replay, shell_word(form.until));
     return;
   }
-  fmt::print("{} scenario={} seed={} events={} simulated={}s wall={:.3f}s hash={:016x}\n",
-             verdict_of(result), form.scenario, result.seed, result.counts.events,
-             seconds_text(result.at), wall, result.hash);
+  const std::string figures =
+      form.real != nullptr
+          ? fmt::format("real={}s wall={:.3f}s", seconds_text(result.at), wall)
+          : fmt::format("events={} simulated={}s wall={:.3f}s hash={:016x}", result.counts.events,
+                        seconds_text(result.at), wall, result.hash);
+  fmt::print("{} scenario={} seed={} {}\n", verdict_of(result), form.scenario, result.seed,
+             figures);
   if (form.is_alone) print_story(result);
+  if (form.is_alone && form.real != nullptr) fmt::print("{}", real_verdict_lines());
   fmt::print("{}{}", skipped_line(result.skipped), remarks_with_advice(result));
   if (!result.stuck.empty()) fmt::print("stuck: {}\n", result.stuck);
   const std::uint64_t time = result.marks["unchecked milliseconds"];
@@ -194,14 +196,18 @@ int run_here(const sim::Scenario& scenario, const Form& form, WatchedProcess::Sh
     options.observers.add(trace.emplace(*file));
   }
   const double start = wall_seconds();
-  sim::RunResult result = sim::run_with_witnesses(scenario, options, {&shared.last});
+  RealRunner::WantedPicture picture{form.picture_file};
+  sim::RunResult result =
+      form.real != nullptr
+          ? form.real->run(scenario, options, picture.file.empty() ? nullptr : &picture)
+          : sim::run_with_witnesses(scenario, options, {&shared.last});
   if (form.stop && result.passed && result.state.empty()) {
     result.passed = false;
     result.violation = kUndecided;
     result.detail = fmt::format("the run has passed, but ended before --until {}", form.until);
   }
   shared.is_reporting = true;
-  if (result.line != 0 && !form.json) print_hint(scenario, result);
+  if (result.line != 0 && !form.json && form.real == nullptr) print_hint(scenario, result);
   print_result(form, result, wall_seconds() - start);
   if (result.passed) {
     shared.set_message(remarks_with_advice(result));
@@ -211,19 +217,22 @@ int run_here(const sim::Scenario& scenario, const Form& form, WatchedProcess::Sh
     if (file) file->write(failure + '\n');
   }
   if (file && !file->is_good()) return cannot_write(trace_file);
+  if (picture.is_written) fmt::print(form.json ? stderr : stdout, "picture: {}\n", picture.file);
+  if (!picture.is_written && !picture.file.empty()) return kExitBadInput;
   return exit_status_of(result);
 }
 
 // Shows the progress of a run until its process closes `pipe` by ending. False: interrupted before.
-bool await_end(int pipe, const std::string& scenario, const WatchedProcess::Shared& shared) {
+bool await_end(int pipe, const Form& form, const WatchedProcess::Shared& shared) {
   const LastEvent& last = shared.last;
   constexpr int kWaitMs = 100;
   ProgressTimer timer;
   for (pollfd polled{pipe, POLLIN, 0}; poll(&polled, 1, kWaitMs) <= 0;) {
     if (is_interrupted() && !shared.is_reporting) return false;
     if (!timer.take_turn()) continue;
-    fmt::print(stderr, "progress: scenario={} simulated={}s event={}, {:.0f} s\n", scenario,
-               seconds_text(last.at()), last.event(), timer.seconds());
+    fmt::print(stderr, "progress: scenario={} {}={}s event={}, {:.0f} s\n", form.scenario,
+               form.real != nullptr ? "real" : "simulated", seconds_text(last.at()), last.event(),
+               timer.seconds());
   }
   return true;
 }
@@ -241,8 +250,7 @@ int run_apart(const sim::Scenario& scenario, const Form& form, const std::string
                            [&] { return run_here(scenario, form, shared, seed, trace_file); });
   });
   close(ends[1]);
-  const bool has_ended =
-      process.has_started() && await_end(ends[0], form.scenario, process.shared());
+  const bool has_ended = process.has_started() && await_end(ends[0], form, process.shared());
   close(ends[0]);
   if (process.has_started()) {
     if (!has_ended) process.stop();
@@ -270,8 +278,11 @@ int run_apart(const sim::Scenario& scenario, const Form& form, const std::string
 }
 
 // For --write. False: a message has said why not.
-bool write_drawn(const sim::Scenario& scenario, std::uint64_t seed, const std::string& file) {
-  if (!write_scenario(file, sim::drawn(scenario, seed))) return false;
+bool write_drawn(const sim::Scenario& scenario, std::uint64_t seed, const RunCommand& command) {
+  const std::string& file = command.drawn_file;
+  if (!write_scenario(file, command.real ? real::drawn_within_limits(scenario, seed)
+                                         : sim::drawn(scenario, seed)))
+    return false;
   fmt::print("scenario: {}\n", file);
   return true;
 }
@@ -280,9 +291,10 @@ Form form_of(const std::string& name, std::uint64_t seed, const RunCommand& comm
              bool is_alone) {
   const bool is_drawn = name.empty();
   return {.scenario = is_drawn ? "hunt" : scenario_stem(name),
-          .replay =
-              fmt::format("vesper-sim run {}--seed {}{}{}", is_drawn ? "" : shell_word(name) + " ",
-                          seed, command.strict ? " --strict" : "", command.variation.options()),
+          .replay = fmt::format("vesper-sim run {}--seed {}{}{}{}",
+                                is_drawn ? "" : shell_word(name) + " ", seed,
+                                command.real ? " --real" : "", command.strict ? " --strict" : "",
+                                command.variation.options()),
           .json = command.json,
           .is_alone = is_alone,
           .strict = command.strict,
@@ -300,17 +312,26 @@ void add_case(Junit& junit, const Form& form, int status, double wall, const std
   }
 }
 
-int run_one(const std::string& name, const RunCommand& command, bool is_alone, Junit& junit) {
-  const Result<sim::Scenario> loaded =
-      command.variation.applied_once(load_or_draw(name, command.seed));
+Result<sim::Scenario> scenario_for(const std::string& name, const RunCommand& command) {
+  Result<sim::Scenario> loaded = command.variation.applied_once(load_or_draw(name, command.seed));
+  if (loaded.ok() && command.real)
+    VESPER_TRY(check_for_real_run(loaded.value(), name, command.variation));
+  return loaded;
+}
+
+int run_one(const std::string& name, const RunCommand& command, bool is_alone, Junit& junit,
+            const RealRunner* real) {
+  const Result<sim::Scenario> loaded = scenario_for(name, command);
   if (!loaded.ok()) {
     junit.add_failed(name, 0, loaded.error().message);
     return refuse_input(loaded.error().message);
   }
   const std::uint64_t seed = command.seed.value_or(loaded.value().seed);
-  if (!command.drawn_file.empty() && !write_drawn(loaded.value(), seed, command.drawn_file))
+  if (!command.drawn_file.empty() && !write_drawn(loaded.value(), seed, command))
     return kExitBadInput;
   Form form = form_of(name, seed, command, is_alone);
+  form.real = real;
+  if (real != nullptr) form.picture_file = command.picture_file;
   if (!command.until.empty()) {
     const auto stop = parse_stop_point(command.until, sim::drawn(loaded.value(), seed));
     if (!stop.ok()) return refuse_input(stop.error().message);
@@ -323,7 +344,7 @@ int run_one(const std::string& name, const RunCommand& command, bool is_alone, J
   const int status = run_apart(loaded.value(), form, command.trace_file, result, text);
   add_case(junit, form, status, wall_seconds() - start, text);
   if (status == kExitUndecided && is_interrupted()) return interrupted_status();
-  if (command.picture_file.empty() || status == kExitBadInput) return status;
+  if (command.picture_file.empty() || real != nullptr || status == kExitBadInput) return status;
   std::FILE* const notes = command.json ? stderr : stdout;  // the last line must be the JSON
   if (is_undecided(result)) {
     fmt::print(notes, "picture: none, because drawing the run needs even more memory\n");
@@ -400,21 +421,26 @@ int run_command(const RunCommand& command) {
     return refuse_input("--write takes one scenario: the next one would overwrite the file");
   if (names.size() > 1 && !command.until.empty()) return refuse_input("--until takes one scenario");
   catch_interrupts();
+  const auto real = RealRunner::make(command.real);
+  if (!real.ok()) return refuse_input(real.error().message);
   Junit junit;
-  const int status = names.size() == 1 ? run_one(names.front(), command, true, junit)
-                                       : run_several(names, command, junit);
+  const int status = names.size() == 1
+                         ? run_one(names.front(), command, true, junit, real.value().get())
+                         : run_several(names, command, junit, real.value().get());
   return junit.finish(command.junit_file, status);
 }
 
-int run_several(const std::vector<std::string>& names, const RunCommand& command, Junit& junit) {
+int run_several(const std::vector<std::string>& names, const RunCommand& command, Junit& junit,
+                const RealRunner* real) {
   RunTotal total{.unfinished = names.size()};
   for (const std::string& name : names) {
     if (is_interrupted()) break;
-    const int one = run_one(name, command, false, junit);
+    const int one = run_one(name, command, false, junit, real);
     if (is_interrupted() && one == interrupted_status()) break;
     --total.unfinished;
     total.add(name, one);
   }
+  if (real != nullptr && !command.json) fmt::print("{}", real_verdict_lines());
   print_total(total, command.json);
   if (total.unfinished > 0) {
     junit.add_undecided("interrupted", 0,

@@ -13,6 +13,7 @@
 #include <exception>
 #include <new>
 
+#include "apps/interrupt.h"
 #include "sim/check/meanings.h"
 #include "sim/run/failed_check.h"
 
@@ -103,6 +104,10 @@ void watch_run(const LastEvent& last, ReportEnd report) {
   tick_each(1);
 }
 
+void allow_long_events() {
+  tick_each(0);
+}
+
 void unwatch_run() {
   tick_each(0);
   signal(SIGPROF, SIG_IGN);
@@ -181,6 +186,15 @@ std::optional<int> WatchedProcess::wait() {
   VESPER_CHECK(has_started());
   waitpid(pid_, &wait_status_.emplace(), 0);
   return state_->returned;
+}
+
+bool WatchedProcess::await_unless_interrupted() const {
+  constexpr useconds_t kPause = 10'000;
+  for (siginfo_t info{}; !is_interrupted(); usleep(kPause)) {
+    const int failed = waitid(P_PID, static_cast<id_t>(pid_), &info, WEXITED | WNOHANG | WNOWAIT);
+    if (failed != 0 || info.si_pid != 0) return !is_interrupted();
+  }
+  return false;
 }
 
 void WatchedProcess::stop() {

@@ -64,6 +64,8 @@ using ReportEnd = void (*)(const Ended& why);
 // Watches a run until unwatch_run. One run per process at a time; `last` must outlive it.
 void watch_run(const LastEvent& last, ReportEnd report);
 void unwatch_run();
+// From now on, long work between two events is no hang.
+void allow_long_events();
 
 // A child process for simulated runs. Its last event is in shared memory, so the parent can report
 // any end of it, even SIGKILL or a stack overflow. The signals of a crash get no handler, so
@@ -90,6 +92,8 @@ class WatchedProcess {
   bool has_started() const { return pid_ > 0; }
   // Nullopt: the work did not return, and `failure` tells why.
   std::optional<int> wait();
+  // Waits for the child's end, and leaves its result to `wait`. False: is_interrupted() before.
+  bool await_unless_interrupted() const;
   // Kills a child that still runs, and waits for its end.
   void stop();
   // The run that ended the process, without its seed. It is undecided if an allocation failed, or

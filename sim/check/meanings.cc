@@ -35,7 +35,8 @@ constexpr Meaning kMeanings[] = {
      "which is a bug in vesper or its simulator."},
     {Area::kProcess, "undecided",
      "A run must have enough memory, and `vesper-sim check` must finish its search for an order of "
-     "the operations. Otherwise there is no verdict, and nothing is known to be wrong."},
+     "the operations. A run with `--real` needs nodes that start, and enough CPU. Otherwise there "
+     "is no verdict, and nothing is known to be wrong."},
     {Area::kLiveness, "progress",
      "A healthy quorum must elect a leader and serve puts and gets, in time unless a member is "
      "sick, and in the end bring its members to the same state. The cluster was unavailable, and "
@@ -146,6 +147,9 @@ constexpr Meaning kMeanings[] = {
     {Area::kClients, "linearizability",
      "Each get and put must take effect at one instant between its start and its end. A client saw "
      "a stale value, or one that no order of the operations explains."},
+    {Area::kClients, "acknowledged-write",
+     "After a run with `--real`, each key's version must count each acknowledged put once, and no "
+     "rejected put. The cluster has lost a write, or has applied one that it should not have."},
     {Area::kClients, "read-confirmed",
      "A read needs a leader that a quorum has confirmed since the read began, or a leader lease "
      "while no newer leader exists. Otherwise it may return stale data; with `lease_reads`, a "

@@ -6,6 +6,14 @@
 
 namespace vesper::sim {
 
+namespace {
+
+RequestId request_id(std::uint32_t slot, std::uint32_t generation) {
+  return RequestId(std::uint64_t{generation} << 32 | slot);
+}
+
+}  // namespace
+
 OperationId Crowd::put(NodeId node, std::string_view key, std::string_view value,
                        Duration timeout) {
   return invoke(single_operation(node, OperationKind::kPut, key, value), timeout);
@@ -42,7 +50,10 @@ void Crowd::on_event(const Event& event) {
   ++counts_.client_steps;
   if (event.kind == EventKind::kRequestArrive) return on_request_arrive(event.what);
   if (event.kind == EventKind::kAnswerArrive) return on_answer_arrive(event.what);
-  if (operations_[event.what].is_at_node && !operations_[event.what].is_probe) ++counts_.overdue;
+  if (const OpenOperation& operation = operations_[event.what]; operation.is_at_node) {
+    if (!operation.is_probe) ++counts_.overdue;
+    world_.withdraw_request(request_id(event.what, operation.generation));
+  }
   end_request(event.what, nullptr);
 }
 
@@ -161,8 +172,7 @@ void Crowd::on_request_arrive(std::uint32_t slot) {
     if (!is_open(slot, generation)) return;
     OpenOperation& taken = operations_[slot];
     taken.is_at_node = true;
-    const RequestId id(std::uint64_t{generation} << 32 | slot);
-    world_.hand_request(taken.node, id, taken.request(), taken.id);
+    world_.hand_request(taken.node, request_id(slot, generation), taken.request(), taken.id);
   });
 }
 

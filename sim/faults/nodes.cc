@@ -28,7 +28,8 @@ bool has_just_these(const raft::Configuration& present, std::vector<NodeId> vote
 bool Transfer::is_futile(const Stage& stage, const std::vector<NodeId>& /*on*/) const {
   const std::optional<NodeId> leader = stage.world.leader();
   if (!leader) return true;
-  const raft::Configuration& latest = stage.world.node(*leader).raft()->configuration();
+  const raft::Raft* const raft = stage.world.node(*leader).raft();
+  const raft::Configuration& latest = raft ? raft->configuration() : stage.world.members();
   return std::ranges::none_of(latest.members(), [&](const raft::Member& each) {
     return each.id != leader && each.standing != raft::Standing::kLearner &&
            (!to || each.id == stage.find(*to));

@@ -3,12 +3,13 @@
 // store. The model keeps the whole history, so its memory grows as long as the run lasts.
 #pragma once
 
+#include "sim/run/key_source.h"
 #include "sim/scenario/scenario.h"
 #include "sim/world/observer.h"
 
 namespace vesper::sim {
 
-class NamedKeys final : public WorldObserver {
+class NamedKeys final : public KeySource, public WorldObserver {
  public:
   explicit NamedKeys(const Scenario& scenario) {
     for (const ConditionValue& value : condition_values(scenario, &Condition::stored_values)) {
@@ -18,16 +19,12 @@ class NamedKeys final : public WorldObserver {
     for (const auto& [key, value] : scenario.at_end.values) keys_.try_emplace(key);
   }
 
-  // Returns one element, or none if the key does not exist. Requires: the scenario names the key.
-  std::vector<kv::KeyValue> find(const std::string& key) const {
+  std::vector<kv::KeyValue> find(const std::string& key) const override {
     const kv::Record& record = keys_.at(key);
     return record ? std::vector{record.fields()} : std::vector<kv::KeyValue>();
   }
-  std::uint64_t count(const std::string& prefix) const {
+  std::uint64_t count(const std::string& prefix) const override {
     return static_cast<std::uint64_t>(counts_.at(prefix));
-  }
-  static std::string end_of(const std::string& prefix) {
-    return verbs::Keys{.key = prefix, .prefix = true}.range_end();
   }
 
   void on_turn_end(Instant /*at*/, const node::Node& node, const SimDisk& /*disk*/) override {

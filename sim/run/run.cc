@@ -32,13 +32,14 @@ bool has_time_condition(const Scenario& scenario) {
 
 }  // namespace
 
-Run::Run(const Scenario& scenario, Checks& checks, const RunOptions& options)
+Run::Run(const Scenario& scenario, Checks& checks, const RunOptions& options,
+         const MakeWorld& make_world)
     : scenario_(scenario),
       checks_(checks),
       marker_(scenario_.cluster.machines()),
       effects_(scenario_),
       recovery_(scenario_.cluster.election_timeout_max.value()),
-      world_(world_config_of(scenario_), all_observers(options)),
+      own_world_(make_world(world_config_of(scenario_), all_observers(options))),
       service_(scenario_, world_, checks_.histories()),
       crowd_(world_, service_.cluster()),
       script_(scenario_, world_, crowd_, named_, &checks_.calls().model(), this),
@@ -292,7 +293,7 @@ Observers Run::all_observers(const RunOptions& options) {
 void Run::fail(std::string id, std::string detail, std::string found, Line line) {
   if (failed() || SkippedInvariants::has(id)) return;
   detail = with_cause(id, std::move(detail));
-  result_.explanation = explainer_.explain(id, world_, checks_.calls().leases());
+  result_.explanation = explain(id);
   result_.found = std::move(found);
   result_.line = line.value;
   result_.violation = std::move(id);
@@ -340,7 +341,7 @@ bool Run::go_on(Instant end) {
     return true;
   }
   if (step > end && event > end) return false;
-  if (driver_ && driver_->take_input(std::min(step, event))) {
+  if (take_input(std::min(step, event))) {
     paced_events_ = world_.counts().events;  // an input explains further events
   } else if (step <= event) {
     world_.advance_to(step);
@@ -453,6 +454,28 @@ void Run::judge_final_condition() {
   const FinalSpec& wanted = scenario_.at_end;
   if (wanted.that && !wanted.that->holds(script_))
     fail("final", wanted.that->text(), wanted.that->values(script_), wanted.line);
+}
+
+void Run::remark_on_final() {
+  const FinalSpec& wanted = scenario_.at_end;
+  const auto add = [&](const std::string& text) {
+    result_.remarks.push_back({Remark::kUndefined, wanted.line.value, text});
+  };
+  const auto runs = [&](const raft::Member& each) {
+    return world_.is_up(each.id) && !world_.has_stopped(each.id);
+  };
+  if (wanted.that && !wanted.that->judge(script_).is_certain) {
+    add("[final] held only on undefined values: " + wanted.that->values(script_));
+  } else if (!wanted.values.empty() && std::ranges::none_of(world_.members().members(), runs)) {
+    add("the values of [final] were never compared, because no member runs");
+  }
+}
+
+void Run::fail_at_step(const Step& step, const std::string& cause) {
+  fail("step",
+       fmt::format("the step {} never {}", describe_step(step),
+                   script_.is_awaited(step) ? "ended" : "ran"),
+       script_.why_not_run(step) + cause, step.line);
 }
 
 std::string Run::describe_failure(const Step& step, const std::string& how) {

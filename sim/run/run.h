@@ -1,6 +1,6 @@
 // What all kinds of runs share: the world with its clients, the loop over events and steps, the
 // expectations, the remarks and the result. A subclass brings the checks and judges the end: see
-// runner.cc and live_run.cc.
+// runner.cc, live_run.cc, and for real processes apps/vesper-sim/real/real_run.cc.
 #pragma once
 
 #include "sim/check/coverage/marker.h"
@@ -19,8 +19,10 @@ namespace vesper::sim {
 
 class Run : private StepWatcher {
  public:
+  using MakeWorld = std::function<std::unique_ptr<World>(WorldConfig, Observers)>;
   // Requires: the scenario is drawn. It and the checks must outlive this.
-  Run(const Scenario& scenario, Checks& checks, const RunOptions& options);
+  Run(const Scenario& scenario, Checks& checks, const RunOptions& options,
+      const MakeWorld& make_world = std::make_unique<World, WorldConfig, Observers>);
 
   RunResult run();
 
@@ -32,6 +34,13 @@ class Run : private StepWatcher {
     return detail;
   }
 
+  // RunResult::explanation of a violation.
+  virtual std::string explain(const std::string& id) {
+    return explainer_.explain(id, world_, checks_.calls().leases());
+  }
+  // As Driver::take_input.
+  virtual bool take_input(Instant next) { return driver_ && driver_->take_input(next); }
+
   void start_driver(const RunOptions& options);
   bool is_broken();
   // Takes an event after the last step. False: the run has failed.
@@ -39,6 +48,9 @@ class Run : private StepWatcher {
   void check_answers();
   void judge_expectations();
   void judge_final_condition();
+  void remark_on_final();
+  // Fails the run for a step that has not run. `cause` follows what the step waits for.
+  void fail_at_step(const Step& step, const std::string& cause = {});
   bool failed() const { return !result_.violation.empty(); }
   void fail(std::string id, std::string detail, std::string found = {}, Line line = {});
   void fail(const Violation& violation);
@@ -53,7 +65,8 @@ class Run : private StepWatcher {
   StepEffects effects_;
   RecoveryWatch recovery_;
   ClientMeter meter_;
-  World world_;
+  const std::unique_ptr<World> own_world_;
+  World& world_ = *own_world_;
   ServiceRun service_;
   ScriptedClients* const named_ = service_.named_clients();
   Crowd crowd_;

@@ -55,21 +55,6 @@ class CheckedRun final : public Run {
     return why_not_formed(world_, faults_).value_or(detail + lasting_hindrances(world_));
   }
 
-  void remark_on_final() {
-    const FinalSpec& wanted = scenario_.at_end;
-    const auto add = [&](const std::string& text) {
-      result_.remarks.push_back({Remark::kUndefined, wanted.line.value, text});
-    };
-    const auto runs = [&](const raft::Member& each) {
-      return world_.is_up(each.id) && !world_.has_stopped(each.id);
-    };
-    if (wanted.that && !wanted.that->judge(script_).is_certain) {
-      add("[final] held only on undefined values: " + wanted.that->values(script_));
-    } else if (!wanted.values.empty() && std::ranges::none_of(world_.members().members(), runs)) {
-      add("the values of [final] were never compared, because no member runs");
-    }
-  }
-
   // A step that never ran explains what is missing after it, so it comes first.
   void judge_steps() {
     const Step* const step = script_.first_not_run();
@@ -78,12 +63,8 @@ class CheckedRun final : public Run {
       check_answers();
     }
     if (step == nullptr) return;
-    std::string why = script_.why_not_run(*step);
-    if (const auto unformed = why_not_formed(world_, faults_)) why += "; " + *unformed;
-    fail("step",
-         fmt::format("the step {} never {}", describe_step(*step),
-                     script_.is_awaited(*step) ? "ended" : "ran"),
-         why, step->line);
+    const std::optional<std::string> unformed = why_not_formed(world_, faults_);
+    fail_at_step(*step, unformed ? "; " + *unformed : "");
   }
 
   // The clients go on until they are served well again, or the deadline for that fails the run.

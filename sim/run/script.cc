@@ -9,7 +9,7 @@
 #include "sim/faults/quorum_guard.h"
 #include "sim/faults/verbs/scripted.h"
 #include "sim/run/client_meter.h"
-#include "sim/run/named_keys.h"
+#include "sim/run/key_source.h"
 #include "sim/scenario/random/node_words.h"
 #include "sim/scenario/text.h"
 
@@ -455,7 +455,7 @@ std::optional<std::uint64_t> Script::stored(Stored what, const std::string& name
   }
   if (what == Stored::kCount) {
     return keys_ ? keys_->count(name)
-                 : model_->find({name, NamedKeys::end_of(name)}, model_->now().revision).size();
+                 : model_->find({name, KeySource::end_of(name)}, model_->now().revision).size();
   }
   const std::vector<kv::KeyValue> found =
       keys_ ? keys_->find(name) : model_->find({name, {}}, model_->now().revision);

@@ -18,7 +18,7 @@
 namespace vesper::sim {
 
 class ClientMeter;
-class NamedKeys;
+class KeySource;
 class StoreModel;
 struct ChosenStep;
 
@@ -39,7 +39,7 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
          const StoreModel* model = nullptr, StepWatcher* watcher = nullptr);
 
   // Instead of the model. They must outlive the script.
-  void read_keys_in(const NamedKeys& keys) { keys_ = &keys; }
+  void read_keys_in(const KeySource& keys) { keys_ = &keys; }
   // For conditions on latency and outages. The meter must outlive the script.
   void read_times_in(const ClientMeter& meter) { meter_ = &meter; }
   const ClientMeter& meter() const { return *meter_; }
@@ -178,7 +178,7 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   const std::size_t listed_ = scenario_.steps.size();  // at the start
   World& world_;
   const StoreModel* const model_;
-  const NamedKeys* keys_ = nullptr;
+  const KeySource* keys_ = nullptr;
   const ClientMeter* meter_ = nullptr;
   StepWatcher* const watcher_;
   Stage stage_;

@@ -12,6 +12,9 @@
 // The functions take the ids of members. Those for a disk, a clock, a volume or a link act on the
 // machine on which the id was last used, also if that machine has another id by now. Those for a
 // process or its files (damage, wipe) then do nothing, and a partition goes by the present ids.
+//
+// The virtual functions are those that reach a node's process. `vesper-sim run --real` overrides
+// them, and so gives real processes the same steps, clients and links.
 #pragma once
 
 #include <cstdint>
@@ -24,16 +27,17 @@
 
 namespace vesper::sim {
 
-class World : private WorldImpl {
+class World : protected WorldImpl {
  public:
   // The observers must outlive the world. They are called in this order.
   World(WorldConfig world_config, Observers world_observers)
       : WorldImpl(std::move(world_config), std::move(world_observers)) {}
+  virtual ~World() = default;
   World(const World&) = delete;
   World& operator=(const World&) = delete;
 
   // Starts every node. Call it once, first.
-  using WorldImpl::start;
+  virtual void start() { WorldImpl::start(); }
 
   // --- Time ---
   Instant now() const { return WorldImpl::now; }
@@ -92,13 +96,13 @@ class World : private WorldImpl {
   void stray(NodeId from, NodeId to);
   // Kills the process. Its disk loses unsynced data as `loss` says; nullopt: as its DiskSpec
   // says. Does nothing if the node is down.
-  void crash(NodeId node, std::optional<CrashLoss> loss = std::nullopt);
+  virtual void crash(NodeId node, std::optional<CrashLoss> loss = std::nullopt);
   // Starts a node that is down.
-  void restart(NodeId node, ProcessFault::Kind kind = ProcessFault::Kind::kRestarted);
+  virtual void restart(NodeId node, ProcessFault::Kind kind = ProcessFault::Kind::kRestarted);
   // Like SIGSTOP and SIGCONT. Frames, requests and disk completions wait while the node is paused.
   // As with full socket buffers, frames and requests above a limit are lost.
-  void pause(NodeId node);
-  void resume(NodeId node);
+  virtual void pause(NodeId node);
+  virtual void resume(NodeId node);
   // From now on, the node's turns start up to `delay` after an input, or as late as the
   // configuration says if that is more.
   void slow_down(NodeId node, Duration delay);
@@ -146,9 +150,9 @@ class World : private WorldImpl {
 
   // An operator stops the process gracefully, and starts it again after `down_for`. False: it does
   // not run, or has no frontend.
-  bool terminate(NodeId id, std::optional<Duration> down_for);
+  virtual bool terminate(NodeId id, std::optional<Duration> down_for);
   // Empties the volume at the path, and kills the process unless it is to keep running.
-  void wipe(NodeId node, bool keeps_running = false, bool keeps_folders = false);
+  virtual void wipe(NodeId node, bool keeps_running = false, bool keeps_folders = false);
 
   // --- Machines ---
   // The machine on which the id was last used; for an id that is still unused, its first machine.
@@ -257,13 +261,20 @@ class World : private WorldImpl {
   // Cheaper than `after`. Requires: the event is of a kind that belongs to clients.
   void schedule(const Event& event) { queue.push(event); }
   // A request arrives at a running process. `take` runs when the process reads it; a turn follows.
-  using WorldImpl::hand_request;
-  using WorldImpl::receive;
+  virtual void receive(NodeId at, std::function<void()> take) {
+    WorldImpl::receive(at, std::move(take));
+  }
+  virtual void hand_request(NodeId to, RequestId id, const node::Request& request,
+                            OperationId operation) {
+    WorldImpl::hand_request(to, id, request, operation);
+  }
+  // The client of a request that a node has got stops waiting.
+  virtual void withdraw_request(RequestId /*id*/) {}
   OperationId new_operation() { return last_operation = last_operation.next(); }
   ClientId new_client() { return ClientId(next_client++); }
   // An operator's request reaches a running node at once, and is not part of the clients' history.
-  void ask(NodeId to, const node::Request& request,
-           std::function<void(const node::Answer&)> then = {});
+  virtual void ask(NodeId to, const node::Request& request,
+                   std::function<void(const node::Answer&)> then = {});
   // Counts an operator's action as a fault.
   using WorldImpl::tell;
 
@@ -330,7 +341,7 @@ class World : private WorldImpl {
   // members(), and later configurations that are in force on nodes that are up.
   std::vector<raft::Configuration> configurations_in_force() const;
   // The current state. Requires: is_up(node).
-  const node::NodeView& view(NodeId node) const;
+  virtual const node::NodeView& view(NodeId node) const;
   const node::Node& node(NodeId node) const;
   const SimDisk& disk(NodeId node) const { return machine_of(node).disk; }
   Duration turn_delay_max(NodeId node) const { return machine_of(node).turn_delay_max; }

@@ -1,4 +1,4 @@
-#include "apps/vesperctl/client/http_reply.h"
+#include "apps/http_reply.h"
 
 #include <doctest/doctest.h>
 
@@ -14,23 +14,23 @@ TEST_CASE("an HTTP reply is whole at its last byte, and not before") {
         std::string("HTTP/1.1 503 Busy\r\nvesper-outcome: rejected\r\nRetry-After: 1\r\n") + rest;
     for (std::size_t size = 0; size < bytes.size(); ++size) {
       CAPTURE(size);
-      CHECK_FALSE(ctl::parse_http_reply(bytes.substr(0, size), false).value().has_value());
-      CHECK_FALSE(ctl::parse_http_reply(bytes.substr(0, size), true).ok());
+      CHECK_FALSE(app::parse_http_reply(bytes.substr(0, size), false).value().has_value());
+      CHECK_FALSE(app::parse_http_reply(bytes.substr(0, size), true).ok());
     }
-    const ctl::ParsedReply whole = ctl::parse_http_reply(bytes, false).value().value();
+    const app::ParsedReply whole = app::parse_http_reply(bytes, false).value().value();
     CHECK(whole.keep_alive);
-    CHECK(whole.reply.status == 503);
-    CHECK(whole.reply.outcome == "rejected");
-    CHECK(whole.reply.retry_after == "1");
-    CHECK(whole.reply.body == "a\r\nbc");
+    CHECK(whole.status == 503);
+    CHECK(whole.outcome == "rejected");
+    CHECK(whole.retry_after == "1");
+    CHECK(whole.body == "a\r\nbc");
   }
 }
 
 TEST_CASE("an HTTP reply without a length ends with its connection") {
   const char* const bytes = "HTTP/1.1 200 OK\r\n\r\nabc";
-  CHECK_FALSE(ctl::parse_http_reply(bytes, false).value().has_value());
-  const ctl::ParsedReply whole = ctl::parse_http_reply(bytes, true).value().value();
-  CHECK(whole.reply.body == "abc");
+  CHECK_FALSE(app::parse_http_reply(bytes, false).value().has_value());
+  const app::ParsedReply whole = app::parse_http_reply(bytes, true).value().value();
+  CHECK(whole.body == "abc");
   CHECK_FALSE(whole.keep_alive);
 }
 
@@ -40,7 +40,7 @@ TEST_CASE("some HTTP replies are the last of their connection") {
         "HTTP/1.1 200 OK\r\nConnection: Close\r\nContent-Length: 0\r\n\r\n",
         "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\nmore"}) {
     CAPTURE(bytes);
-    CHECK_FALSE(ctl::parse_http_reply(bytes, false).value().value().keep_alive);
+    CHECK_FALSE(app::parse_http_reply(bytes, false).value().value().keep_alive);
   }
 }
 
@@ -50,7 +50,7 @@ TEST_CASE("a malformed HTTP reply is an error") {
         "HTTP/1.1 200 OK\r\nno colon\r\n", "HTTP/1.1 200 OK\r\nContent-Length: -1\r\n",
         "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n"}) {
     CAPTURE(bytes);
-    CHECK_FALSE(ctl::parse_http_reply(bytes, false).ok());
+    CHECK_FALSE(app::parse_http_reply(bytes, false).ok());
   }
 }
 

@@ -38,9 +38,10 @@ ARROWS = {
     "tests": ("core/", "sim/", "net/", "apps/", "tests/"),
 }
 PROGRAMS = ("apps/vesperd/", "apps/vesperctl/", "apps/vesper-sim/")
-# Only here does a program use both sim/ and net/: simulated members answer on real sockets.
+# Only here does a program use both sim/ and net/: simulated members answer on real sockets, and
+# scenarios run on real processes.
 # The precompiled headers belong to no program.
-JOINS_BOTH = ("apps/vesper-sim/serve/", "apps/pch/")
+JOINS_BOTH = ("apps/vesper-sim/serve/", "apps/vesper-sim/real/", "apps/pch/")
 
 # Banned in core and sim, because results would depend on time, chance, threads or the operating system.
 BANNED_HEADERS = {

@@ -113,13 +113,15 @@ int hunt_command(const HuntCommand& command) {
             ? "--minutes: cannot get a random number for the first seed from the system"
             : fmt::format("--seeds: expected A..B with A <= B, not \"{}\"", command.seeds));
   }
-  const Result<HuntPlan> plan =
+  Result<HuntPlan> plan =
       HuntPlan::make(command.scenarios, *seeds, command.strict, command.variation);
   if (!plan.ok()) return refuse_input(plan.error().message);
   if (command.minutes && plan.value().scenarios().size() > 1)
     return refuse_input("--minutes takes one value for each key of --set: use --seeds");
   if (!command.minutes) note_single_seed(command.seeds);
   catch_interrupts();
+  if (const Status real = command.real ? plan.value().make_real() : Status(); !real.ok())
+    return refuse_input(real.error().message);
   Junit junit;
   if (lacks_known_failures(command)) {
     return junit.finish(

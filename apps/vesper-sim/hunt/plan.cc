@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "apps/vesper-sim/commands.h"
+#include "apps/vesper-sim/real/limits.h"
+#include "apps/vesper-sim/real/real_runner.h"
 #include "apps/vesper-sim/scenario_files.h"
 #include "core/base/hash.h"
 #include "core/base/shell_word.h"
@@ -69,6 +71,18 @@ Result<HuntPlan> HuntPlan::make(const std::vector<std::string>& scenarios, Seeds
   return plan;
 }
 
+Status HuntPlan::make_real() {
+  if (is_random()) return check_for_real_run({}, {}, {});
+  for (std::size_t group = 0; group < groups(); ++group) {
+    VESPER_TRY(check_for_real_run(scenarios_[group], names_[group].name,
+                                  variation_of(group * seeds_.count())));
+  }
+  const auto runner = RealRunner::make(true);
+  if (!runner.ok()) return runner.error();
+  real_ = runner.value();
+  return {};
+}
+
 HuntPlan HuntPlan::with_seeds(Seeds seeds) const {
   HuntPlan plan = *this;
   plan.seeds_ = seeds;
@@ -94,6 +108,7 @@ std::string HuntPlan::stem_of(std::size_t run) const {
 
 sim::Scenario HuntPlan::scenario_of(std::size_t run) const {
   if (names_.empty()) return variation_of(run).applied_to(sim::hunt_scenario(seed_of(run))).value();
+  if (real_) return real::drawn_within_limits(scenarios_[group_of(run)], seed_of(run));
   return sim::drawn(scenarios_[group_of(run)], seed_of(run));
 }
 
@@ -101,8 +116,8 @@ std::string HuntPlan::replay_of(std::size_t run) const {
   const std::uint64_t seed = seed_of(run);
   const std::string options = variation_of(run).options();
   if (names_.empty()) return fmt::format("vesper-sim run --seed {}{}", seed, options);
-  return fmt::format("vesper-sim run {} --seed {}{}{}", shell_word(name_of(run)), seed,
-                     is_strict_ ? " --strict" : "", options);
+  return fmt::format("vesper-sim run {} --seed {}{}{}{}", shell_word(name_of(run)), seed,
+                     real_ ? " --real" : "", is_strict_ ? " --strict" : "", options);
 }
 
 std::size_t HuntPlan::number_of(const HuntPlan& part, std::size_t run) const {
@@ -112,12 +127,12 @@ std::size_t HuntPlan::number_of(const HuntPlan& part, std::size_t run) const {
 RunItem runner_of(const HuntPlan& plan, std::size_t first) {
   return [&plan, first](std::size_t item, LastEvent& last) {
     const std::size_t run = first + item;
-    return sim::run_with_witnesses(plan.scenario_of(run),
-                                   {.seed = plan.seed_of(run),
-                                    .observers = {&last},
-                                    .strict = plan.is_strict(),
-                                    .measures = !plan.is_random()},
-                                   {&last});
+    const sim::RunOptions options{.seed = plan.seed_of(run),
+                                  .observers = {&last},
+                                  .strict = plan.is_strict(),
+                                  .measures = !plan.is_random()};
+    if (plan.real() != nullptr) return plan.real()->run(plan.scenario_of(run), options);
+    return sim::run_with_witnesses(plan.scenario_of(run), options, {&last});
   };
 }
 

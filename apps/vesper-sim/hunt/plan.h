@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -16,6 +17,8 @@
 #include "sim/scenario/scenario.h"
 
 namespace vesper::app {
+
+class RealRunner;
 
 struct Seeds {
   std::uint64_t first = 0;
@@ -62,6 +65,11 @@ class HuntPlan {
   HuntPlan(std::vector<NamedScenario> names, Seeds seeds, bool strict)
       : seeds_(seeds), names_(std::move(names)), is_strict_(strict) {}
 
+  // Makes each run a real one. Errors: those of check_for_real_run and RealRunner::make.
+  Status make_real();
+  // Nullptr: the runs are simulated.
+  const RealRunner* real() const { return real_.get(); }
+
   HuntPlan with_seeds(Seeds seeds) const;
   HuntPlan part(Shard shard) const;
 
@@ -105,6 +113,7 @@ class HuntPlan {
   bool is_strict_;
   std::vector<sim::Scenario> scenarios_;
   std::vector<Variation> variations_ = {Variation()};
+  std::shared_ptr<const RealRunner> real_;
 };
 
 // For run_jobs: the plan's runs from `first` on. The plan must outlive it.

@@ -16,6 +16,7 @@
 #include "apps/vesper-sim/files.h"
 #include "apps/vesper-sim/hunt/failure_file.h"
 #include "apps/vesper-sim/interrupt.h"
+#include "apps/vesper-sim/real/real_runner.h"
 #include "apps/vesper-sim/report/picture.h"
 #include "apps/vesper-sim/report/result.h"
 #include "apps/vesper-sim/report/verdict_lines.h"
@@ -65,7 +66,9 @@ void HuntReport::count(std::size_t run, const sim::RunResult& result) {
   faults_ += result.counts.faults;
   operations_ += result.counts.operations;
   simulated_us_ += static_cast<std::uint64_t>(result.at.nanoseconds() / 1000);
-  verdict_.add(result, !is_undecided(result) && !plan_.is_failure(result));
+  // The properties of that verdict are those of the simulator's checkers.
+  if (plan_.real() == nullptr)
+    verdict_.add(result, !is_undecided(result) && !plan_.is_failure(result));
   clients_.add(run, result);
   coverage_.add(result.marks, result.at - Instant());
   matrix_.add(result, plan_.is_failure(result));
@@ -331,7 +334,7 @@ std::string HuntReport::stuck_report() const {
 }
 
 void HuntReport::add_details(JsonObject& json) const {
-  verdict_.add_to(json);
+  plan_.real() != nullptr ? add_real_verdict(json) : verdict_.add_to(json);
   clients_.add_to(json);
   json.add("recovery", RawJson{recoveries_.json()});
   json.object("stuck").add("runs", stuck_).array("first");
@@ -384,6 +387,11 @@ std::string HuntReport::last_line(double wall) const {
   if (const std::size_t lines = untested_lines().size(); lines > 0)
     incomplete += fmt::format(" untested={}", lines);
   if (!interruption_.empty()) incomplete += " interrupted=true";
+  if (plan_.real() != nullptr) {
+    return fmt::format(
+        "seeds={} failures={}{} wall={:.1f}s mean: real={:.1f}s faults={:.1f} operations={:.1f}",
+        runs_, failures_, incomplete, wall, simulated, faults, operations);
+  }
   return fmt::format(
       "seeds={}{} failures={}{} events={} events/s={:.0f} wall={:.1f}s mean: simulated={:.1f}s "
       "faults={:.1f} operations={:.1f} hash={:016x}",
@@ -404,7 +412,8 @@ int HuntReport::finish(double wall) {
   std::fflush(stdout);
   if (options_.shrink) shrink_failed();
   if (!options_.json) {
-    fmt::print("{}{}{}{}{}{}", tables(), verdict_.text(), clients_.text(),
+    fmt::print("{}{}{}{}{}{}", tables(),
+               plan_.real() != nullptr ? real_verdict_lines() : verdict_.text(), clients_.text(),
                remark_report(options_.statistics), poor_report(options_.statistics), rate_report());
   }
   const std::uint64_t passed = runs_ - failures_ - undecided_;

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/watch.h"
 
 namespace vesper::app {
@@ -39,6 +40,16 @@ std::string skipped_line(const std::vector<std::string>& invariants) {
 
 bool has_untested_line(const sim::RunResult& result) {
   return result.passed && std::ranges::any_of(result.remarks, &sim::Remark::shows_untested_line);
+}
+
+int exit_status_of(const sim::RunResult& result) {
+  if (is_undecided(result) || has_untested_line(result)) return kExitUndecided;
+  return result.passed ? kExitPassed : kExitViolation;
+}
+
+const char* verdict_of(const sim::RunResult& result) {
+  if (!result.state.empty()) return "STOPPED";
+  return exit_status_of(result) == kExitUndecided ? "UNDECIDED" : result.passed ? "PASS" : "FAIL";
 }
 
 std::string remark_line(const sim::Remark& remark) {

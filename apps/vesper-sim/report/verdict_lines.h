@@ -21,6 +21,9 @@ std::string seconds_text(Instant at);
 
 // Whether the run has passed, but has not tested a line of its file. Such a run has no verdict.
 bool has_untested_line(const sim::RunResult& result);
+int exit_status_of(const sim::RunResult& result);
+// The first word of a run's result, such as "PASS".
+const char* verdict_of(const sim::RunResult& result);
 // Follows the remarks on such lines.
 inline constexpr std::string_view kAdviceOnUntested =
     "not checked: correct what is named above, or add `optional = true` to each step, fault or "

@@ -3,7 +3,7 @@
 #include <array>
 #include <utility>
 
-#include "apps/vesperctl/client/http_reply.h"
+#include "apps/http_reply.h"
 #include "core/base/check.h"
 
 namespace vesper::ctl {
@@ -74,14 +74,18 @@ void AsyncApi::on_ready(std::uint32_t events) {
 
   std::array<char, std::size_t{64} * 1024> scratch;
   const bool has_ended = !channel_.receive(scratch, input_);
-  auto parsed = parse_http_reply(input_, has_ended);
+  auto parsed = app::parse_http_reply(input_, has_ended);
   if (!parsed.ok()) return fail();
-  std::optional<ParsedReply>& whole = parsed.value();
+  std::optional<app::ParsedReply>& whole = parsed.value();
   if (!whole) return flush();
   // A node may reply with an error before the whole request is sent. The connection cannot be
   // reused after such a reply.
   if (!whole->keep_alive || sent_ < output_.size() || channel_.held() > 0) channel_.close();
-  Reply& reply = whole->reply;
+  Reply reply{.delivery = Delivery::kAnswered,
+              .status = whole->status,
+              .body = std::move(whole->body),
+              .outcome = std::move(whole->outcome),
+              .retry_after = std::move(whole->retry_after)};
   // A node writes "code" as the first field, so a prefix check detects success. Parsing a long
   // value would cost this client more than serving the value costs the node.
   reply.is_success = reply.status == 200 && reply.body.starts_with(R"({"code":"success")");

@@ -6,8 +6,10 @@
 #include <iterator>
 #include <utility>
 
+#include "core/base/json_object.h"
 #include "core/base/text.h"
 #include "sim/check/clients/json_members.h"
+#include "sim/world/answers.h"
 
 namespace vesper::sim {
 
@@ -64,6 +66,18 @@ Result<History> parse_history(std::string_view text) {
   return history;
 }
 
+std::string history_text(const History& history) {
+  std::string text;
+  for (const HistoryOperation& each : history) {
+    JsonObject json;
+    json.add("client", each.client).add("op", each.kind == OperationKind::kPut ? "put" : "get");
+    json.add("key", each.key).add("value", each.value);
+    json.add("start", each.start.nanoseconds()).add("end", each.end.nanoseconds());
+    text += json.add("outcome", kOutcomes[std::to_underlying(each.outcome)]).finish() + '\n';
+  }
+  return text;
+}
+
 std::string describe(const HistoryOperation& operation) {
   const bool is_put = operation.kind == OperationKind::kPut;
   const auto seconds = [](Instant at) {
@@ -73,6 +87,11 @@ std::string describe(const HistoryOperation& operation) {
   return fmt::format("client {} {} {} {} from {} to {} s", operation.client, is_put ? "put" : "got",
                      operation.key, operation.value.value_or("nothing"), seconds(operation.start),
                      operation.end == Instant::never() ? "?" : seconds(operation.end));
+}
+
+HistoryOutcome outcome_of(const node::Answer& answer) {
+  if (is_done(answer)) return HistoryOutcome::kOk;
+  return may_take_effect(answer) ? HistoryOutcome::kUnknown : HistoryOutcome::kFail;
 }
 
 bool takes_effect(const HistoryOperation& operation) {

@@ -47,7 +47,9 @@ using History = std::deque<HistoryOperation>;
 
 // Errors: kInvalid, with the line number (from 1) and the reason.
 Result<History> parse_history(std::string_view text);
+std::string history_text(const History& history);
 std::string describe(const HistoryOperation& operation);
+HistoryOutcome outcome_of(const node::Answer& answer);
 
 // True if the operation took effect, or may do so.
 bool takes_effect(const HistoryOperation& operation);

@@ -13,11 +13,6 @@ namespace {
 // Witness::settle visits every key, so it is called only once in this many operations.
 constexpr std::uint64_t kSettleEach = 4096;
 
-HistoryOutcome outcome_of(const node::Answer& answer) {
-  if (is_done(answer)) return HistoryOutcome::kOk;
-  return may_take_effect(answer) ? HistoryOutcome::kUnknown : HistoryOutcome::kFail;
-}
-
 }  // namespace
 
 void HistoryChecker::begin_with(Index last, const kv::Store& store) {

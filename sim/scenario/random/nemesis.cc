@@ -138,7 +138,7 @@ std::vector<std::string> nemesis_kinds() {
   return kinds;
 }
 
-void draw_nemesis(Scenario& scenario, ScenarioUse use) {
+void draw_nemesis(Scenario& scenario, ScenarioUse use, bool (*is_possible)(const Step&)) {
   if (!scenario.nemesis) return;
   const NemesisSpec spec = *std::exchange(scenario.nemesis, std::nullopt);
   std::vector<std::string> kinds = spec.kinds.value_or(usual_nemesis_kinds());
@@ -149,7 +149,9 @@ void draw_nemesis(Scenario& scenario, ScenarioUse use) {
   const std::size_t first = scenario.steps.size();
 
   StepChain chain(choices_for(scenario.seed, "nemesis", 0), scenario);
-  chain.permits = permits_only(kinds, scenario);
+  chain.permits = [is_possible, is_of_kinds = permits_only(kinds, scenario)](const Step& step) {
+    return is_of_kinds(step) && (is_possible == nullptr || is_possible(step));
+  };
   chain.length = spec.lasts;
   const NodeDrawer drawer(scenario, use);
   for (Duration at = spec.from; at < until; at = at + draw_interval(chain, spec.every)) {

@@ -15,7 +15,8 @@ std::vector<std::string> nemesis_kinds();
 std::vector<std::string> usual_nemesis_kinds();
 
 // Appends the steps for the scenario's seed, and removes the table. Requires: all other random
-// choices of the scenario have been made.
-void draw_nemesis(Scenario& scenario, ScenarioUse use);
+// choices of the scenario have been made. With `is_possible`, an episode has only steps that the
+// function accepts.
+void draw_nemesis(Scenario& scenario, ScenarioUse use, bool (*is_possible)(const Step&) = nullptr);
 
 }  // namespace vesper::sim

@@ -1,4 +1,4 @@
-#include "apps/vesperctl/client/http_reply.h"
+#include "apps/http_reply.h"
 
 #include <strings.h>
 
@@ -9,7 +9,7 @@
 #include "core/base/text.h"
 #include "net/http/head.h"
 
-namespace vesper::ctl {
+namespace vesper::app {
 
 namespace {
 
@@ -26,7 +26,7 @@ class ReplyParser {
     const bool is_http = line->starts_with("HTTP/1.") && line->size() >= 12;
     const auto status = is_http ? parse_integer<int>(line->substr(9, 3)) : std::nullopt;
     if (!status) return Error{ErrorCode::kInvalid, "a bad status line"};
-    parsed_.reply.status = *status;
+    parsed_.status = *status;
     parsed_.keep_alive = line->starts_with("HTTP/1.1");
     for (line = take_line(); line && !line->empty(); line = take_line()) VESPER_TRY(header(*line));
     return line.has_value();
@@ -38,7 +38,6 @@ class ReplyParser {
   }
 
   ParsedReply finish(bool has_ended) {
-    parsed_.reply.delivery = Delivery::kAnswered;
     if (has_ended || !rest_.empty()) parsed_.keep_alive = false;
     return std::move(parsed_);
   }
@@ -52,8 +51,8 @@ class ReplyParser {
     const auto split = net::split_header(line);
     if (!split.ok()) return split.error();
     const auto& [name, value] = split.value();
-    if (is(name, "Vesper-Outcome")) parsed_.reply.outcome = value;
-    if (is(name, "Retry-After")) parsed_.reply.retry_after = value;
+    if (is(name, "Vesper-Outcome")) parsed_.outcome = value;
+    if (is(name, "Retry-After")) parsed_.retry_after = value;
     if (is(name, "Connection") && is(value, "close")) parsed_.keep_alive = false;
     if (is(name, "Transfer-Encoding")) is_chunked_ = is(value, "chunked");
     if (is(name, "Content-Length")) {
@@ -78,7 +77,7 @@ class ReplyParser {
 
   bool take_bytes(std::uint64_t count) {
     if (rest_.size() < count) return false;
-    parsed_.reply.body += rest_.substr(0, count);
+    parsed_.body += rest_.substr(0, count);
     rest_.remove_prefix(count);
     return true;
   }
@@ -108,4 +107,4 @@ Result<std::optional<ParsedReply>> parse_http_reply(std::string_view bytes, bool
   return std::optional<ParsedReply>();
 }
 
-}  // namespace vesper::ctl
+}  // namespace vesper::app

@@ -2,15 +2,18 @@
 #pragma once
 
 #include <optional>
+#include <string>
 #include <string_view>
 
-#include "apps/vesperctl/client/api.h"
 #include "core/base/result.h"
 
-namespace vesper::ctl {
+namespace vesper::app {
 
 struct ParsedReply {
-  Reply reply;              // the caller fills in the fields from the JSON body with read_body()
+  int status = 0;
+  std::string body;
+  std::string outcome;      // the header Vesper-Outcome: "", "rejected" or "unknown"
+  std::string retry_after;  // the header Retry-After, in seconds
   bool keep_alive = false;  // the connection can take another request
 };
 
@@ -18,4 +21,4 @@ struct ParsedReply {
 // Returns nullopt if more bytes are needed. Errors: kInvalid, kLimit.
 Result<std::optional<ParsedReply>> parse_http_reply(std::string_view bytes, bool has_ended);
 
-}  // namespace vesper::ctl
+}  // namespace vesper::app

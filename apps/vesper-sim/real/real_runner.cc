@@ -1,0 +1,130 @@
+#include "apps/vesper-sim/real/real_runner.h"
+
+#include <fmt/format.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cstring>
+
+#include "apps/vesper-sim/files.h"
+#include "apps/vesper-sim/real/limits.h"
+#include "apps/vesper-sim/real/real_run.h"
+#include "apps/vesper-sim/real/real_world.h"
+#include "apps/vesper-sim/real/tape.h"
+#include "apps/vesper-sim/scenario_files.h"
+#include "apps/vesper-sim/watch.h"
+#include "core/base/shell_word.h"
+#include "sim/scenario/text.h"
+
+namespace vesper::app {
+
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr const char* kRealChecks =
+    "the expectations, linearizability, that no acknowledged write is lost, and that the members "
+    "agree at the end";
+constexpr const char* kRealGaps =
+    "a loss of power (a killed process loses nothing that the kernel has), TCP's retransmissions, "
+    "Raft's invariants, and states between two samples";
+
+// Only its owner can read the folder. Empty: errno says why it was not created.
+fs::path make_folder(const fs::path& parent, const std::string& prefix) {
+  std::string path = parent / (prefix + "XXXXXX");
+  return ::mkdtemp(path.data()) == nullptr ? fs::path() : fs::path(path);
+}
+
+}  // namespace
+
+Status check_for_real_run(const sim::Scenario& varied, const std::string& name,
+                          const Variation& variation) {
+  if (name.empty())
+    return invalid("--real needs a scenario, because a random one has faults of disks and clocks");
+  const std::string file = fs::path(file_of_scenario(name)).lexically_normal();
+  return real::check_limits(varied, file + (variation.settings.empty() ? "" : " with --set"));
+}
+
+std::string real_verdict_lines() {
+  return fmt::format("checked: {}. The nodes were sampled every {}\nnot checked: {}\n", kRealChecks,
+                     sim::rounded_time(real::kSampleInterval), kRealGaps);
+}
+
+void add_real_verdict(JsonObject& json) {
+  json.object("real").add("checked", kRealChecks).add("not_checked", kRealGaps);
+  json.add("sample_interval_ms", real::kSampleInterval.nanoseconds() / 1'000'000).end();
+}
+
+Result<std::shared_ptr<const RealRunner>> RealRunner::make(bool is_wanted) {
+  if (!is_wanted) return std::shared_ptr<const RealRunner>();
+  std::error_code error;
+  const fs::path program = fs::read_symlink("/proc/self/exe", error).parent_path() / "vesperd";
+  if (::access(program.c_str(), X_OK) != 0) {
+    return Error{ErrorCode::kIo, fmt::format("--real needs vesperd beside vesper-sim, but {}: {}",
+                                             program.string(), strerror(errno))};
+  }
+  const fs::path parent = fs::temp_directory_path(error);
+  const fs::path folder = error ? fs::path() : make_folder(fs::absolute(parent), "vesper-real-");
+  if (folder.empty()) {
+    return Error{ErrorCode::kIo, fmt::format("--real cannot create a temporary folder: {}. Set "
+                                             "TMPDIR to a folder that you can write to",
+                                             error ? error.message() : strerror(errno))};
+  }
+  // The nodes of a child that was killed become this process's children, so it can wait for them.
+  ::prctl(PR_SET_CHILD_SUBREAPER, 1);
+  rlimit files{};
+  ::getrlimit(RLIMIT_NOFILE, &files);
+  files.rlim_cur = files.rlim_max;
+  ::setrlimit(RLIMIT_NOFILE, &files);
+  return std::shared_ptr<const RealRunner>(new RealRunner(program, folder));
+}
+
+RealRunner::~RealRunner() {
+  while (::wait(nullptr) > 0 || errno == EINTR) {
+  }
+  std::error_code ignored;
+  fs::remove_all(folder_, ignored);
+}
+
+sim::RunResult RealRunner::run(const sim::Scenario& scenario, sim::RunOptions options,
+                               WantedPicture* picture) const {
+  const sim::Scenario chosen = real::drawn_within_limits(scenario, options.seed);
+  const fs::path folder = make_folder(folder_, "run-");
+  if (folder.empty()) {
+    return {.seed = options.seed,
+            .violation = std::string(kUndecided),
+            .detail = fmt::format("cannot write to {}: {}", folder_.string(), strerror(errno))};
+  }
+  allow_long_events();  // checking the history and drawing the picture may take long
+  real::ClientHistory history;
+  real::Tape tape;
+  options.observers.add(tape);
+  options.tells_story = true;
+  auto [result, origin] =
+      real::play(chosen, options, {program_, folder, real::options_for(chosen.cluster)}, history);
+  result.passed = result.violation.empty();
+
+  const Surroundings around{chosen, result, origin, std::move(tape.told)};
+  const std::vector<std::string> recordings = real::recordings_in(folder);
+  if (picture != nullptr)
+    picture->is_written = write_picture_of_real_run(recordings, around, picture->file, nullptr);
+  std::error_code ignored;
+  const fs::path kept = result.passed ? fs::path()
+                                      : make_folder(folder_.parent_path(),
+                                                    fmt::format("vesper-seed-{}-", result.seed));
+  if (!kept.empty()) {
+    write_scenario(folder / "scenario.toml", chosen);
+    write_file(folder / "history.jsonl", sim::history_text(history.history()));
+    write_picture_of_real_run(recordings, around, folder / "picture.html", nullptr);
+    fs::rename(folder, kept, ignored);
+    result.explanation +=
+        fmt::format("kept: {} has the logs, the recordings, history.jsonl and picture.html\n",
+                    shell_word(kept.string()));
+  }
+  fs::remove_all(folder, ignored);
+  return result;
+}
+
+}  // namespace vesper::app
