@@ -20,7 +20,7 @@ foreach name : ['document', 'rest', 'failover', 'data_dir', 'vesperctl', 'sessio
                 'descendants', 'fork_advice', 'strangers', 'relay', 'long_list',
                 'kv', 'kv_faults', 'kv_watch', 'typed_input', 'output_files', 'process', 'dead_address',
                 'doctor_directory', 'doctor_machine', 'doctor_maintenance', 'doctor_quorum', 'doctor_volume', 'both_apis',
-                'elections']
+                'elections', 'real_run']
   suites = ['cluster'] + (name in over_each_api ? ['api'] : []) + (name in with_threads ? ['threads'] : [])
   suites += name in short ? ['short'] : []
   test('cluster_' + name, python,
@@ -30,3 +30,7 @@ foreach name : ['document', 'rest', 'failover', 'data_dir', 'vesperctl', 'sessio
     depends: [alter_snapshot, faulty_machine], suite: suites, priority: 1,
     timeout: name in ['release_data', 'migration', 'documents'] ? 720 : 300)
 endforeach
+test('cluster_real_scenario', python,
+  args: [files('real_run_test.py'), '--vesperd', vesperd, '--vesperctl', vesperctl, '--vesper-sim', vesper_sim,
+         'a_bundled_scenario_passes_without_privileges'],
+  env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: ['cluster', 'short'], priority: 1, timeout: 300)

@@ -71,6 +71,19 @@ bool has(Words words, std::string_view word) {
   return std::ranges::contains(words, word);
 }
 
+// Finds a key besides `delay` that a step gives to links.
+struct OtherLinkKey {
+  static std::string_view in(sim::actions::LinkChanges changes) {
+    OtherLinkKey visitor;
+    changes.keys(visitor);
+    return visitor.found;
+  }
+  void may(std::string_view key, const auto& value) {
+    if (value && key != "delay") found = key;
+  }
+  std::string_view found;
+};
+
 constexpr const char* kSeesNoStates = "cannot see when a node is in such a state";
 
 std::optional<std::string> why_not_judged(const sim::Condition& condition) {
@@ -109,7 +122,7 @@ std::optional<RuleProblem> problem_of(const sim::Action& action) {
   const LinkChanges* changes = std::get_if<Link>(&action);
   if (changes == nullptr) changes = std::get_if<Network>(&action);
   if (changes != nullptr && *changes != LinkChanges{.delay = changes->delay})
-    return RuleProblem{"do",
+    return RuleProblem{OtherLinkKey::in(*changes),
                        "can change only `delay`, because nodes use TCP. Use `cut` for a loss"};
   return std::nullopt;
 }
