@@ -6,8 +6,6 @@
 #include <algorithm>
 #include <vector>
 
-#include "core/raft/raft.h"
-
 namespace vesper::sim {
 
 namespace {
@@ -43,8 +41,7 @@ void RecoveryWatch::look(const World& world, bool has_leader) {
       ((world.now() - since_).nanoseconds() * 100 + timeout - 1) / timeout);
   auto& [leader, commit, answer] = recovery_.after;
   if (!leader && has_leader) leader = took;
-  if (!commit && has_leader && world.node(*world.leader()).raft()->commit() > commit_)
-    commit = took;
+  if (!commit && has_leader && world.view(*world.leader()).commit > commit_) commit = took;
   if (!answer && world.counts().successes > successes_) answer = took;
   is_over_ = leader && commit && answer;
 }
