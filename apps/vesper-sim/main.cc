@@ -109,17 +109,8 @@ void add_run(CLI::App& app, Work& work) {
   run.callback([command, &work] { work = [command] { return run_command(*command); }; });
 }
 
-void add_hunt(CLI::App& app, Work& work) {
-  auto command = std::make_shared<HuntCommand>();
-  CLI::App& hunt =
-      *app.add_subcommand("hunt",
-                          "Searches for bugs: runs the scenarios with many seeds. Without a "
-                          "scenario, each seed gives a random cluster, workload and mix of faults");
-  hunt.add_option("SCENARIO", command->scenarios,
-                  "Scenario files, or names that the command list shows");
-  CLI::Option& seeds =
-      *hunt.add_option("--seeds", command->seeds, "Range of seeds, A..B, both included");
-  seeds.capture_default_str();
+void add_time_limits(CLI::App& hunt, const std::shared_ptr<HuntCommand>& command,
+                     CLI::Option& seeds) {
   CLI::Option& minutes = *hunt.add_option(
       "--minutes", command->minutes,
       "Instead of --seeds: runs new random seeds for this time, in minutes, and prints their "
@@ -134,6 +125,20 @@ void add_hunt(CLI::App& app, Work& work) {
       ->check(CLI::Range(0.6, 6'000'000.0))
       ->type_name("TIME")
       ->excludes(&seeds, &minutes);
+}
+
+void add_hunt(CLI::App& app, Work& work) {
+  auto command = std::make_shared<HuntCommand>();
+  CLI::App& hunt =
+      *app.add_subcommand("hunt",
+                          "Searches for bugs: runs the scenarios with many seeds. Without a "
+                          "scenario, each seed gives a random cluster, workload and mix of faults");
+  hunt.add_option("SCENARIO", command->scenarios,
+                  "Scenario files, or names that the command list shows");
+  CLI::Option& seeds =
+      *hunt.add_option("--seeds", command->seeds, "Range of seeds, A..B, both included");
+  seeds.capture_default_str();
+  add_time_limits(hunt, command, seeds);
   add_strict(hunt, command->strict);
   command->report.jobs = std::clamp<std::uint64_t>(usable_cores(), 1, kJobsMost);
   CLI::Option& jobs = add_jobs(hunt, command->report.jobs,

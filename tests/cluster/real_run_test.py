@@ -88,7 +88,7 @@ def a_bundled_scenario_passes_without_privileges(programs):
             here.program[:0] = ["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups",
                                 "--pdeathsig", "KILL"]
         said = here.run("run", "s.toml", "--real", "--html", "real.html")
-        for text in ("PASS scenario=s seed=2 real=", "clients: ", "\nchecked: ", "sampled every 10ms",
+        for text in ("PASS scenario=s seed=2 real=", "clients: ", "\nchecked: ", "sampled every 10 ms",
                      "not checked: a loss of power", "picture: real.html"):
             check(text in said, f"{text!r} in {said}")
         check_equal(os.listdir(here.temporary), [], "the files that are left")

@@ -1,5 +1,5 @@
-// Records what the clients of a real run have seen, and judges it. No replicated log tells the order
-// of the puts here, so the judgement is that of `vesper-sim check`.
+// Records what the clients of a real run have seen, and judges it. No replicated log tells the
+// order of the puts here, so the judgement is that of `vesper-sim check`.
 #pragma once
 
 #include "apps/vesper-sim/real/messages.h"

@@ -16,7 +16,6 @@
 #include "apps/vesper-sim/scenario_files.h"
 #include "apps/vesper-sim/watch.h"
 #include "core/base/shell_word.h"
-#include "sim/scenario/text.h"
 
 namespace vesper::app {
 
@@ -24,6 +23,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
+constexpr std::int64_t kSampleMs = real::kSampleInterval.nanoseconds() / 1'000'000;
 constexpr const char* kRealChecks =
     "the expectations, linearizability, that no acknowledged write is lost, and that the members "
     "agree at the end";
@@ -48,13 +48,13 @@ Status check_for_real_run(const sim::Scenario& varied, const std::string& name,
 }
 
 std::string real_verdict_lines() {
-  return fmt::format("checked: {}. The nodes were sampled every {}\nnot checked: {}\n", kRealChecks,
-                     sim::rounded_time(real::kSampleInterval), kRealGaps);
+  return fmt::format("checked: {}. The nodes were sampled every {} ms\nnot checked: {}\n",
+                     kRealChecks, kSampleMs, kRealGaps);
 }
 
 void add_real_verdict(JsonObject& json) {
   json.object("real").add("checked", kRealChecks).add("not_checked", kRealGaps);
-  json.add("sample_interval_ms", real::kSampleInterval.nanoseconds() / 1'000'000).end();
+  json.add("sample_interval_ms", kSampleMs).end();
 }
 
 Result<std::shared_ptr<const RealRunner>> RealRunner::make(bool is_wanted) {
