@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <map>
 #include <ranges>
 #include <set>
 
@@ -147,64 +146,80 @@ std::string conflict_of(const sim::Replayed& one, const sim::Replayed& other) {
 }
 
 // vesperd records the lives of a node in FILE, FILE.2, FILE.3 and so on.
+std::filesystem::path first_life_of(std::filesystem::path file) {
+  const std::string suffix = file.extension();
+  const bool is_later = !suffix.empty() && parse_integer<int>(suffix.substr(1)) >= 2;
+  return is_later ? file.replace_extension() : file;
+}
+
 void mention_other_lives(const std::vector<std::string>& names) {
   namespace fs = std::filesystem;
   std::error_code ignored;
   std::set<std::string> left_out;
-  for (const std::string& name : names) {
-    const std::size_t dot = name.rfind('.');
-    const bool is_numbered = dot != std::string::npos && parse_integer<int>(name.substr(dot + 1));
-    const std::string first = is_numbered ? name.substr(0, dot) : name;
-    for (int number = 1;; ++number) {
-      const std::string life = number == 1 ? first : fmt::format("{}.{}", first, number);
-      if (!fs::is_regular_file(life, ignored)) break;
+  for (const fs::path name : names) {
+    for (const auto& entry : fs::directory_iterator("." / name.parent_path(), ignored)) {
+      const fs::path life = name.parent_path() / entry.path().filename();
       const auto is_it = [&](const std::string& each) {
         return fs::equivalent(each, life, ignored);
       };
-      if (std::ranges::none_of(names, is_it)) left_out.insert(life);
+      if (first_life_of(life) == first_life_of(name) && std::ranges::none_of(names, is_it))
+        left_out.insert(life);
     }
   }
   if (left_out.empty()) return;
-  fmt::print(stderr, "note: other lives of the same nodes were not named, and are left out: {}\n",
+  fmt::print(stderr,
+             "note: each start of a node has its own recording, and these are left out: {}\n",
              fmt::join(left_out, " "));
 }
 
+// The first flaw of a recording, as the picture's verdict.
+sim::RunResult verdict_of_picture(std::span<const std::string> names,
+                                  std::span<const Result<sim::Replayed>> results) {
+  for (const auto& [name, result] : std::views::zip(names, results)) {
+    if (flaw_of(result).empty()) continue;
+    const bool differs = result.ok() && result.value().difference;
+    return {.violation = differs ? "the replay differs" : "the recording is damaged",
+            .detail = name + ": " + flaw_of(result)};
+  }
+  return {};
+}
+
 int replay_nodes(const ReplayCommand& command, std::span<const ByteView> files) {
+  const std::vector<std::string>& names = command.recordings;
   PrintedTrace trace;
   const sim::ReplayOptions options{.program = kVesperVersion,
                                    .until_event = command.until,
                                    .until_turn = command.until_turn,
                                    .unfinished = command.unfinished,
                                    .trace = command.trace ? &trace : nullptr};
-  std::map<std::string, sim::Replayed> usable;
-  std::set<int> statuses;
-  sim::RunResult drawn;
-  for (const auto& [name, file] : std::views::zip(command.recordings, files)) {
-    const auto result = sim::replay(file, options);
-    if (result.ok()) {
-      for (const auto& [earlier, replayed] : usable) {
-        if (const std::string why = conflict_of(replayed, result.value()); !why.empty())
-          return refuse_input(fmt::format("{} and {} {}", earlier, name, why));
-      }
-      usable.emplace(name, result.value());
+  std::vector<Result<sim::Replayed>> results;
+  for (const auto& [name, file] : std::views::zip(names, files)) {
+    if (command.trace && files.size() > 1) fmt::print("recording: {}\n", name);
+    auto result = sim::replay(file, options);
+    for (const auto& [earlier, known] : std::views::zip(names, results)) {
+      const std::string why =
+          result.ok() && known.ok() ? conflict_of(known.value(), result.value()) : "";
+      if (!why.empty()) return refuse_input(fmt::format("{} and {} {}", earlier, name, why));
     }
-    statuses.insert(judge(command, name, result));
+    results.push_back(std::move(result));
+  }
+  if (std::ranges::any_of(results, &Result<sim::Replayed>::ok)) {
+    mention_other_lives(names);
+    const std::string title =
+        files.size() == 1 ? names[0] : fmt::format("{} recordings", files.size());
+    if (!command.picture_file.empty() &&
+        !write_picture_of_replay(files, title, options, verdict_of_picture(names, results),
+                                 command.picture_file)) {
+      return kExitBadInput;
+    }
+  }
+  int status = kExitPassed;
+  for (const auto& [name, result] : std::views::zip(names, results)) {
+    const int own = judge(command, name, result);
+    if (own != kExitPassed && status != kExitViolation) status = own;
     std::fflush(stdout);
-    if (const std::string flaw = flaw_of(result); !flaw.empty() && drawn.violation.empty()) {
-      const bool differs = result.ok() && result.value().difference;
-      drawn.violation = differs ? "the replay differs" : "the recording is damaged";
-      drawn.detail = name + ": " + flaw;
-    }
   }
-  if (usable.empty()) return kExitBadInput;
-  mention_other_lives(command.recordings);
-  const std::string title =
-      files.size() == 1 ? command.recordings.front() : fmt::format("{} recordings", files.size());
-  if (!command.picture_file.empty() &&
-      !write_picture_of_replay(files, title, options, drawn, command.picture_file)) {
-    return kExitBadInput;
-  }
-  return statuses.contains(kExitViolation) ? kExitViolation : *statuses.rbegin();
+  return status;
 }
 
 }  // namespace

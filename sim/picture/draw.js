@@ -165,7 +165,7 @@ function placeFaultLabels(c, labels, length) {
 function drawFaults(c) {
   const labels = [];
   const inView = run.faults.filter(fault => px(fault.m) >= measured.left - 2 && px(fault.m) <= measured.width);
-  for (const [m, all] of grouped(inView, fault => fault.m)) {
+  for (const [m, all] of grouped(inView, fault => fault.labelAt ?? fault.m)) {
     const x = px(m), strong = all.filter(fault => !switches.led || causes.faults.has(fault));
     c.fillStyle = strong.length ? "#b3122b50" : "#b3122b18";
     c.fillRect(x, TOP - 8, 1.2, run.states.length * laneHeight() + 8);

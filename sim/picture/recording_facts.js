@@ -1,12 +1,12 @@
 // Says in sentences what the recordings of real nodes show: stalls, ends of lives, and broken links. A recording shows
 // only the effect of a fault, so these sentences do not claim a cause. moments.js describes a fact.
-/* global grouped, linksText, nameWithOffice, spanText, isRepair */
+/* global LEADER, isRunning, grouped, linksText, nameWithOffice, spanText, isRepair */
 /* eslint no-unused-vars: ["error", {"varsIgnorePattern": "^(isDiagnosis|recordingFacts)$"}] */
 
 const isStall = fault => /^stall n\d/.test(fault.text);
 const isDiagnosis = (run, fault) => run.isDiagnosed || isStall(fault);
 const verbOfFault = fault => fault.text.split(" ")[0];
-const TOGETHER = 1e5;  // microseconds: links that change within this time share a moment
+const TOGETHER = 1e5;  // microseconds: links that change within this time share a moment and a label
 
 const LIFE_SENTENCES = {
   crash: "The recording of NODE ends: its process is killed, or stops recording.", exit: "NODE exits.", start: "NODE starts.",
@@ -16,9 +16,9 @@ const LINK_SENTENCES = {
   mend: ["The loss of messages ends on LINKS"], unclog: ["The delay of messages ends on LINKS"]};
 
 function lifeText(run, fault) {
-  const {m, nodes: [node]} = fault, end = run.states[node].find(state => state.m > m && !state.stalled);
+  const {m, text, nodes: [node]} = fault, [, length, unit] = /([\d.]+)(m?s)$/.exec(text) ?? [];
   return LIFE_SENTENCES[verbOfFault(fault)].replace("NODE", nameWithOffice(node, run.stateAt(node, m - 1)))
-      .replace("TIME", () => spanText(run.times[end?.m ?? run.lastMoment] - run.times[m]));
+      .replace("TIME", () => spanText(length * (unit === "s" ? 1e6 : 1e3)));
 }
 
 function brokenLinksText(run, faults) {
@@ -28,8 +28,8 @@ function brokenLinksText(run, faults) {
   const ends = faults.map(({nodes: [from, to]}) => run.faults.find(each => each.m > m && each.text === `${repair} n${from} -> n${to}`));
   const spans = ends.map(end => run.times[end?.m ?? run.lastMoment] - run.times[m]), most = Math.max(...spans);
   const length = ends.every(end => !end) ? "until the end" : `for ${most - Math.min(...spans) > TOGETHER ? "up to " : ""}${spanText(most)}`;
-  const offices = [...new Set(faults.map(fault => fault.nodes[0]))].map(node => nameWithOffice(node, run.stateAt(node, m)));
-  return `${said}, ${length}.${offices.length === 1 && offices[0].includes("(") ? ` The sender is ${offices[0]}.` : ""}`;
+  const leader = faults.flatMap(fault => fault.nodes).find(node => isRunning(run.stateAt(node, m)) && run.stateAt(node, m).role === LEADER);
+  return `${said}, ${length}.${leader === undefined ? "" : ` n${leader} is the leader of term ${run.stateAt(leader, m).term}.`}`;
 }
 
 function recordingFacts(run) {
@@ -39,6 +39,7 @@ function recordingFacts(run) {
     const groups = [];
     for (const fault of same) {
       if (run.times[fault.m] - run.times[groups.at(-1)?.[0].m] < TOGETHER) groups.at(-1).push(fault); else groups.push([fault]);
+      fault.labelAt = groups.at(-1)[0].m;
     }
     return groups.map(group => factOf(group, brokenLinksText(run, group)));
   });

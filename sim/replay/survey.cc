@@ -78,6 +78,7 @@ Result<Survey> survey(ByteView file, const ReplayOptions& options) {
   while (replay.step()) surveyor.end_step(replay);
   surveyor.finish();
   found.has_exited = replay.so_far().has_ended;
+  found.records = replay.so_far().events;
   return found;
 }
 

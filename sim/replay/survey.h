@@ -39,6 +39,7 @@ struct Survey {
   // The steps after which the process did not run until long after the node's deadline.
   std::vector<std::size_t> stalls;
   bool has_exited = false;
+  std::uint64_t records = 0;
 
   // The last sign of the process. Another node may have a frame from a turn that a kill has cut.
   Instant end;

@@ -18,8 +18,10 @@ using Told = Surroundings::Told;
 struct Drawing {
   Picture& picture;
   const ReplayOptions& options;
-  // Whether the faults and the operations must come from the recordings.
-  bool is_alone = true;
+  // False: the surroundings tell them.
+  bool tells_faults_and_requests = true;
+  // The events of a single recording keep their numbers, which `replay --until` takes.
+  bool counts_records = false;
   Instant end;
   Instant now;
   std::uint64_t event = 0;  // the last one that is over
@@ -55,6 +57,7 @@ class Player final : public Narrator {
       drawing_.picture.on_stopped(now_, node_, replay_->node().stop_reason());
     if (stalls_after(step_))
       drawing_.picture.on_stall(now_, node_, life().steps[step_ + 1] - life().steps[step_]);
+    if (drawing_.counts_records) drawing_.event = replay_->so_far().events - 1;
     ++step_;
   }
 
@@ -110,7 +113,8 @@ class Player final : public Narrator {
 
 void Player::asked(RequestId id, const node::Request& request) {
   const bool is_thinned = drawing_.event < drawing_.first_detailed_event;
-  if (!drawing_.is_alone || (is_thinned && !node::is_any_of<node::Watch>(request))) return;
+  if (!drawing_.tells_faults_and_requests || (is_thinned && !node::is_any_of<node::Watch>(request)))
+    return;
   Operation operation{.id = OperationId(++drawing_.operations), .node = node_};
   if (node::is_any_of<node::Call, node::KeepAlive, node::Watch, node::Poll>(request)) {
     operation.kind = OperationKind::kCall;
@@ -129,7 +133,7 @@ void Player::asked(RequestId id, const node::Request& request) {
 }
 
 void Player::begin_life() {
-  if (drawing_.is_alone && (life_ > 0 || now_ > Instant() + life().patience()))
+  if (drawing_.tells_faults_and_requests && (life_ > 0 || now_ > Instant() + life().patience()))
     tell_fault(life_ > 0 ? ProcessFault::Kind::kRestarted : ProcessFault::Kind::kStarted);
   drawing_.picture.on_start(now_, node_, life_ + 1);
   replay_ = std::move(NodeReplay::open(life().file, drawing_.options, *this).value());
@@ -138,7 +142,8 @@ void Player::begin_life() {
 // Every recording ends somewhere, so an end together with the last recording is not news.
 void Player::end_life() {
   const bool is_news = life_ + 1 < lives_.size() || now_ + life().patience() < drawing_.end;
-  if (drawing_.is_alone && is_news && (life().has_exited || !life().is_heard_later)) {
+  if (drawing_.tells_faults_and_requests && is_news &&
+      (life().has_exited || !life().is_heard_later)) {
     tell_fault(life().has_exited ? ProcessFault::Kind::kExited : ProcessFault::Kind::kCrashed);
     drawing_.picture.on_crash(now_, node_);
   }
@@ -180,12 +185,14 @@ std::vector<Survey> survey_all(std::span<const ByteView> recordings, const Repla
   return lives;
 }
 
-// The events up to which the picture is thinned out.
-std::uint64_t thinned_events(std::span<const Survey> lives, std::size_t told, Instant end) {
-  std::uint64_t events = told;
+std::uint64_t steps_until(std::span<const Survey> lives, Instant end) {
+  std::ptrdiff_t steps = 0;
   for (const Survey& life : lives)
-    events +=
-        static_cast<std::uint64_t>(std::ranges::upper_bound(life.steps, end) - life.steps.begin());
+    steps += std::ranges::upper_bound(life.steps, end) - life.steps.begin();
+  return static_cast<std::uint64_t>(steps);
+}
+
+std::uint64_t thinned_part_of(std::uint64_t events) {
   return events - std::min(events, Picture::kEventsMost);
 }
 
@@ -211,9 +218,11 @@ void play(Drawing drawing, const Diagnosis& found, std::span<const Told> told) {
     Player* const player = next_of(players);
     const Instant next = player == nullptr ? Instant::never() : player->next_time();
     if (!told.empty() && told.front().at <= next) {
-      drawing.now = std::max(drawing.now, told.front().at);
-      told.front().tell(drawing.picture);
-      told = told.subspan(1);
+      // The faults of one instant are one event, so that they share a label.
+      const Instant at = told.front().at;
+      for (; !told.empty() && told.front().at == at; told = told.subspan(1))
+        told.front().tell(drawing.picture);
+      drawing.now = std::max(drawing.now, at);
     } else if (next <= drawing.end) {
       drawing.now = std::max(drawing.now, next);
       player->go_on();
@@ -235,10 +244,16 @@ std::string picture_of_recordings(std::span<const ByteView> recordings, ReplayOp
   std::vector<Told> told;
   for (const auto& [at, fault] : found.links)
     told.push_back({at, [=](WorldObserver& observer) { observer.on_fault(at, Fault(fault)); }});
-  const std::uint64_t thinned = thinned_events(lives, told.size(), found.end);
+  const bool is_single = lives.size() == 1;
+  const std::uint64_t thinned =
+      thinned_part_of(is_single ? lives[0].records : told.size() + steps_until(lives, found.end));
   Picture picture(thinned);
   picture.set_real();
-  play({.picture = picture, .options = options, .end = found.end, .first_detailed_event = thinned},
+  play({.picture = picture,
+        .options = options,
+        .counts_records = is_single,
+        .end = found.end,
+        .first_detailed_event = thinned},
        found, told);
   return picture.json(name, result);
 }
@@ -256,12 +271,13 @@ std::string picture_of_real_run(std::span<const ByteView> recordings, ReplayOpti
   for (const Told& each : around.told) each.tell(filter);
   const Instant end =
       std::max(around.result.at, around.told.empty() ? Instant() : around.told.back().at);
-  Picture picture(thinned_events(lives, around.told.size(), end));
+  Picture picture(thinned_part_of(around.told.size() + steps_until(lives, end)));
   picture.set_real();
   picture.set_scenario(around.scenario);
   picture.keep_states_of(around.result.story);
   picture.on_world(world);
-  play({.picture = picture, .options = options, .is_alone = false, .end = end}, found, around.told);
+  play({.picture = picture, .options = options, .tells_faults_and_requests = false, .end = end},
+       found, around.told);
   return picture.json(around.scenario.name, around.result);
 }
 

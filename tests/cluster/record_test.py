@@ -146,7 +146,8 @@ def recordings_that_do_not_belong_together_are_refused(programs):
         own, foreign, served = record_of(one, 0), record_of(other, 0), os.path.join(one.dir, "served.rec")
         run([programs.vesper_sim, "serve", "--no-faults", "--record", served, "--", "true"], cwd=one.dir)
 
-        for words, why in [([shutil.copy(own, own + ".copy")], "are the same recording"), ([own], "are the same recording"),
+        same = "are the same recording"
+        for words, why in [([shutil.copy(own, own + ".copy")], same), ([own], same),
                            ([foreign], "are from different clusters"), ([served], "replay it alone"),
                            ([foreign, "--until", "5"], "count within one recording")]:
             done = replay(one, own, *words)
