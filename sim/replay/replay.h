@@ -46,6 +46,7 @@ struct Replayed {
   std::uint64_t readings = 0;
   std::uint64_t outputs = 0;
   node::NodeView view;  // at the end
+  Instant deadline;     // for the node's next turn, likewise
   std::optional<ReplayDifference> difference;
   bool is_stopped = false;  // at until_event or until_turn
   bool has_ended = false;   // the recording contains the end of the node's life
@@ -67,7 +68,7 @@ class NodeReplay {
   // Replays the start of the node, one input or one turn. False: nothing was left.
   bool step();
   const node::NodeConfig& config() const { return config_; }
-  // Requires: a step has been replayed.
+  // Requires: a step has been replayed. A call that reads the node's clock makes the replay differ.
   const node::Node& node() const { return *node_; }
   const Replayed& so_far() const { return result_; }
   // Requires: step() has returned false.

@@ -352,7 +352,7 @@ void ReplayWorld::turn_begins() {
 
 void ReplayWorld::turn_ended(const node::Node& node) {
   result_.view = node.view();
-  const Instant deadline = node.next_deadline();
+  result_.deadline = node.next_deadline();
   if (!expect(RecordKind::kTurnEnd, "has ended its turn")) return;
   ByteReader& in = reader_.fields();
   const std::uint64_t changed = in.varint();
@@ -360,7 +360,7 @@ void ReplayWorld::turn_ended(const node::Node& node) {
     if ((changed >> i & 1) != 0) seen_[i] += unzigzag(in.varint());
   }
   if (!in.ok() || changed >> node::kSeenFields != 0) return refuse();
-  compare_seen(seen_, node::seen_of(result_.view, deadline), changed);
+  compare_seen(seen_, node::seen_of(result_.view, result_.deadline), changed);
   if (is_over_) return;
   result_.turns = turn_;
   if (options_.until_turn == turn_) stops_ = true;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "core/node/node.h"
 #include "core/record/values.h"
 
 namespace vesper::sim {
@@ -36,9 +35,9 @@ class Surveyor final : public Narrator {
   }
 
   // An input asks for a turn at once. So only a turn sets a later deadline.
-  void end_step(const NodeReplay& replay) {
-    const bool was_turn = std::exchange(turns_, replay.so_far().turns) != replay.so_far().turns;
-    if (survey_.steps.size() > step_) deadline_ = was_turn ? replay.node().next_deadline() : now_;
+  void end_step(const Replayed& so_far) {
+    const bool was_turn = std::exchange(turns_, so_far.turns) != so_far.turns;
+    if (survey_.steps.size() > step_) deadline_ = was_turn ? so_far.deadline : now_;
     ++step_;
   }
   void finish() {
@@ -75,7 +74,7 @@ Result<Survey> survey(ByteView file, const ReplayOptions& options) {
   NodeReplay& replay = *opened.value();
   found.config = replay.config();
   found.config.clock_origin = std::clamp(found.config.clock_origin, Duration(), kOriginMost);
-  while (replay.step()) surveyor.end_step(replay);
+  while (replay.step()) surveyor.end_step(replay.so_far());
   surveyor.finish();
   found.has_exited = replay.so_far().has_ended;
   found.records = replay.so_far().events;
