@@ -216,7 +216,12 @@ void StoreDriver::decide(Instant now) {
   writes_.send(now);
   reads_.ask(now);
   if (budget_.is_tight() && replication_.raft().is_leader()) replication_.on_lack_of_memory();
-  replication_.health().on_forwarded(writes_.on_their_way(now), now);
+  // A follower tests its uplink once a write has waited for an election timeout. If requests time
+  // out sooner, a write that is about to time out must start that test.
+  Workload forwarded = writes_.on_their_way(now);
+  if (forwarded.time >= context_.config().shorter_timeout() * policy::kCommitWaitOfTimeout)
+    forwarded.time = std::max(forwarded.time, context_.config().raft.election_timeout_min);
+  replication_.health().on_forwarded(forwarded, now);
   replication_.health().commit_latency().on_served(answers_.total, all_work());
 }
 
