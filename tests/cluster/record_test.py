@@ -95,6 +95,7 @@ def all_that_nodes_recorded_replays_alike(programs):
             if browser.PROGRAM:
                 with browser.Browser() as tab:
                     browser.check_picture(tab, page)
+                    check_equal(tab.value("run.isPartial"), drawn != records, "whether a node is not recorded")
 
 
 def one_picture_explains_an_incident(programs):
