@@ -63,22 +63,5 @@ def an_altered_state_is_reported_and_stops_the_node_and_the_rest_serve_on(progra
         check(all(cluster.processes[other].poll() is None for other in others), "the others run")
 
 
-def a_cluster_in_order_finds_no_difference_over_restarts_and_snapshots(programs):
-    with Cluster(programs, nodes=3) as cluster:
-        leader = start(cluster)
-        for node in range(3):
-            load = run([programs.vesperctl, "bench", cluster.addresses[leader], "--clients", "8", "--seconds", "2",
-                        "--op", "put", "--value-size", "100", "--sessions"])
-            check_equal(load.returncode, 0, f"bench: {load.stdout}{load.stderr}")
-            cluster.kill(node)
-            cluster.start(node, *OPTIONS)
-            leader = cluster.wait_settled()
-        cluster.put_done("last", 1)
-        wait_until(lambda: all(cluster.status(node)["checks"] > 0 for node in range(3)), "all compare")
-        for node in range(3):
-            check_equal(cluster.status(node)["differences"], 0, f"differences seen by node {node}")
-
-
 if __name__ == "__main__":
-    main([an_altered_state_is_reported_and_stops_the_node_and_the_rest_serve_on,
-          a_cluster_in_order_finds_no_difference_over_restarts_and_snapshots], calm=True)
+    main([an_altered_state_is_reported_and_stops_the_node_and_the_rest_serve_on], calm=True)

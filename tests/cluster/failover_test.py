@@ -1,6 +1,5 @@
-"""Nodes are killed, paused and restarted under load. A new leader must serve, no acknowledged write may be lost,
-and no read may return an old value. vesper-sim checks the clients' history for linearizability.
-scenarios/leader_crash.toml bounds the time of a failover, and tests/compare/rolling_restart that of a stop."""
+"""The failures of a process that the scenarios of tests/cluster/scenarios cannot cause or see: a paused leader with its
+own timeouts, a disk that hangs, and SIGINT."""
 
 import contextlib
 import glob
@@ -12,25 +11,8 @@ import shutil
 import signal
 import socket
 
-from support.harness import PATIENCE, Cluster, ask, check, check_equal, get, main, put, run, wait_until
+from support.harness import PATIENCE, Cluster, ask, check, check_equal, main, put, run, wait_until
 from support.load import Load
-
-
-def kill_9_of_the_leader_under_load(programs):
-    with Cluster(programs) as cluster:
-        leader = cluster.start_all()
-        load = Load(cluster, seconds=8)
-        load.advance()
-        for _ in range(3):
-            leader = cluster.wait_settled()
-            cluster.kill(leader)
-            cluster.put_until_done("after", "the kill")
-            check(cluster.wait_leader() != leader, "another node leads")
-            load.advance()
-            cluster.start(leader)
-        print(f"     {load.finish()}")
-        check(load.read_every_key() > 0, "keys were written")
-        load.judge()
 
 
 def the_check_would_notice_a_lost_write(programs):
@@ -46,58 +28,6 @@ def the_check_would_notice_a_lost_write(programs):
                     if operation["key"] in acknowledged)
         lost["value"] = None
         load.judge(expected="FAIL")
-
-
-def kill_9_of_all_five_and_restart(programs):
-    with Cluster(programs) as cluster:
-        cluster.start_all()
-        load = Load(cluster, seconds=8)
-        load.advance(1000)
-        for node in range(5):
-            cluster.processes[node].kill()  # kill all before waiting for any
-        for node in range(5):
-            cluster.kill(node)
-        cluster.start_all()
-        cluster.put_until_done("after", "the restart")
-        load.advance()
-        load.finish()
-        check(load.read_every_key() > 0, "keys were written")
-        load.judge()
-
-
-def kill_9_again_and_again(programs):
-    with Cluster(programs) as cluster:
-        cluster.start_all()
-        load = Load(cluster, seconds=8)
-        for _ in range(4):
-            load.advance()
-            leader = cluster.wait_leader()
-            cluster.kill(leader)
-            cluster.put_until_done("after", "a kill")
-            cluster.start(leader)
-        load.finish()
-        load.read_every_key()
-        load.judge()
-
-
-def a_stopped_leader_that_goes_on_reads_no_past(programs):
-    with Cluster(programs) as cluster:
-        old = cluster.start_all()
-        at = cluster.addresses[old]
-        for count in range(5):
-            before = f"before {count}"
-            cluster.put_until_done("k", before)
-            old = cluster.wait_settled()
-            at = cluster.addresses[old]
-            cluster.pause(old)
-            cluster.put_until_done("k", f"after {count}")
-            cluster.resume(old)
-            for _ in range(20):
-                reply = get(at, "k")
-                value = (reply.json.get("payload") or {}).get("value")
-                check(value in (None, f"after {count}"), f"an old value was read: {reply}")
-                # A failure must not look like an absent key either.
-                check(value or reply.message or reply.outcome, f"a key that is there: {reply}")
 
 
 def a_stopped_leader_that_believes_in_itself_answers_no_waiting_read(programs):
@@ -133,60 +63,6 @@ def send_read(address, key):
     connection.sendall((f"GET /request HTTP/1.1\r\nHost: {host}\r\n"
                         f"Content-Length: {len(body)}\r\n\r\n{body}").encode())
     return connection
-
-
-def a_stopped_leader_under_load(programs):
-    with Cluster(programs) as cluster:
-        leader = cluster.start_all()
-        load = Load(cluster, seconds=8)
-        load.advance()
-        for _ in range(3):
-            leader = cluster.wait_leader()
-            cluster.pause(leader)
-            cluster.put_until_done("after", "the stop")
-            load.advance()
-            cluster.resume(leader)
-            load.advance()
-        load.finish()
-        load.read_every_key()
-        load.judge()
-
-
-def two_of_five_down_then_three(programs):
-    with Cluster(programs) as cluster:
-        cluster.start_all()
-        cluster.put_until_done("k", "five")
-        for count in range(2):
-            cluster.kill(cluster.wait_leader())
-            cluster.put_until_done("k", f"{4 - count} are up")
-        dead = [node for node in range(5) if node not in cluster.processes]
-        cluster.kill(cluster.wait_leader())
-        for after_timeout in (False, True):
-            for node in cluster.up():
-                if after_timeout:
-                    cluster.wait_role(node, "pre-candidate")
-                check_equal(put(cluster.addresses[node], "k", "two").code, "fail", "PUT with two")
-                check_equal(get(cluster.addresses[node], "k").code, "fail", "GET with two")
-        cluster.start(dead[0])
-        value = cluster.get_until_answered("k").json["payload"]["value"]
-        check(value in ("3 are up", "two"), f"with three again: {value}")
-
-
-def sigterm_ends_a_node_under_load(programs):
-    with Cluster(programs) as cluster:
-        leader = cluster.start_all()
-        load = Load(cluster, seconds=4)
-        load.advance()
-        for node in (leader, cluster.follower_of(leader)):
-            status = cluster.terminate(node)
-            check_equal(status, 0, "the exit status after SIGTERM")
-            cluster.put_until_done("after", "SIGTERM")
-        load.finish()
-        load.judge()
-        for node in cluster.up():
-            process = cluster.processes[node]
-            process.send_signal(signal.SIGINT)
-            check_equal(process.wait(timeout=PATIENCE), 0, "the exit status after SIGINT")
 
 
 # A disk whose syncs hang if a certain file exists. They show it by making that file longer.
@@ -280,6 +156,13 @@ def sigterm_does_not_wait_for_a_slow_disk(programs):
             check_equal(value, "on disk", "what was acknowledged is there")
 
 
+def sigint_ends_a_node(programs):
+    with Cluster(programs, nodes=1) as cluster:
+        cluster.start_all()
+        cluster.processes[0].send_signal(signal.SIGINT)
+        check_equal(cluster.processes[0].wait(timeout=PATIENCE), 0, "the exit status")
+
+
 def a_failed_disk_ends_a_node_that_waits_for_it(programs):
     with Cluster(programs, nodes=1) as cluster:
         found = slow_disk(cluster, DYING_DISK)
@@ -306,33 +189,10 @@ def ends_by_sigterm(cluster, what):
     check("ended by a signal" in cluster.log(0).splitlines()[-1], f"it says so: {cluster.log(0)}")
 
 
-def a_node_that_was_away_catches_up(programs):
-    with Cluster(programs) as cluster:
-        cluster.start_all()
-        away = cluster.follower_of(cluster.wait_settled())
-        cluster.kill(away)
-        for count in range(500):
-            leader = cluster.put_done(f"k{count}", "x" * 1000)
-        cluster.start(away)
-
-        def caught_up():
-            view, lead = cluster.status(away), cluster.status(leader)
-            return view and lead and view["applied"] >= lead["commit"] and view["keys"] == 500
-        wait_until(caught_up, "the node applies what it missed")
-        wait_until(lambda: (cluster.status(away) or {}).get("role") == "follower", "it follows")
-
-
 main([
-    kill_9_of_the_leader_under_load,
     the_check_would_notice_a_lost_write,
-    kill_9_of_all_five_and_restart,
-    kill_9_again_and_again,
-    a_stopped_leader_that_goes_on_reads_no_past,
     a_stopped_leader_that_believes_in_itself_answers_no_waiting_read,
-    a_stopped_leader_under_load,
-    two_of_five_down_then_three,
-    sigterm_ends_a_node_under_load,
     sigterm_does_not_wait_for_a_slow_disk,
+    sigint_ends_a_node,
     a_failed_disk_ends_a_node_that_waits_for_it,
-    a_node_that_was_away_catches_up,
 ], calm=True)

@@ -34,3 +34,13 @@ test('cluster_real_scenario', python,
   args: [files('real_run_test.py'), '--vesperd', vesperd, '--vesperctl', vesperctl, '--vesper-sim', vesper_sim,
          'a_bundled_scenario_passes_without_privileges'],
   env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: ['cluster', 'short'], priority: 1, timeout: 300)
+# Tests that only kill, pause, stop or cut nodes under puts and gets.
+real_scenarios = []
+foreach name : ['all_killed', 'graceful_restarts', 'leader_cut_off', 'leader_killed', 'leader_paused', 'quorum_lost',
+                'reads_at_followers', 'reads_by_lease', 'restarts_with_snapshots', 'retried_puts', 'transfers']
+  scenario = files('scenarios' / name + '.toml')
+  real_scenarios += scenario
+  test('real_' + name, vesper_sim, args: ['run', scenario, '--real', '--strict'],
+    depends: vesperd, suite: 'cluster', priority: 1, timeout: 300)
+endforeach
+test('real_scenarios_in_simulator', vesper_sim, args: ['run', real_scenarios, '--strict'], suite: 'cluster', timeout: 300)

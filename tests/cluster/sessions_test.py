@@ -1,10 +1,10 @@
-"""Client sessions in a real cluster: a PUT with an Idempotency-Key takes effect once, whichever nodes crash."""
+"""Client sessions in a real cluster: their refusals, and their expiry. tests/cluster/scenarios/retried_puts.toml checks
+that a PUT with an Idempotency-Key takes effect once, whichever nodes crash."""
 
 import contextlib
 import http.client
 import json
 import threading
-import time
 
 from support.harness import PATIENCE, Cluster, ask, check, check_equal, get, main, put, wait_until
 
@@ -44,93 +44,6 @@ def put_retried(cluster, key, value, idempotency_key):
 
 def value_of(cluster, key):
     return cluster.get_until_answered(key).json["payload"]["value"]
-
-
-def a_retried_put_is_applied_once_across_leader_death_and_full_restart(programs):
-    with Cluster(programs) as cluster:
-        cluster.start_all()
-        client, other = register(cluster), register(cluster)
-        check(client != other, f"two sessions: {client} and {other}")
-        check_equal(put_retried(cluster, "k", "A", f"{client}/1").body, '{"code":"success"}', "the first try of A")
-        check_equal(put_retried(cluster, "k", "B", f"{client}/2").code, "success", "B")
-
-        def retry_finds(value, when):
-            again = put_retried(cluster, "k", "A", f"{client}/1")
-            check_equal((again.status, again.body), (200, '{"code":"success"}'), f"A again, {when}")
-            check_equal(value_of(cluster, "k"), value, f"the value, {when}")
-
-        retry_finds("B", "at once")
-        cluster.kill(cluster.wait_settled())
-        retry_finds("B", "under another leader")
-        put_retried(cluster, "k", "C", f"{other}/1")
-        for node in list(cluster.up()):
-            cluster.kill(node)
-        for node in range(5):
-            cluster.start(node)
-        retry_finds("C", "after all died")
-        check_equal(put_retried(cluster, "k", "B", f"{client}/2").code, "success", "B again")
-        check_equal(value_of(cluster, "k"), "C", "the last that was put")
-        check_equal(put_retried(cluster, "k", "D", f"{client}/3").code, "success", "the next number")
-        check_equal(value_of(cluster, "k"), "D", "takes effect")
-
-
-def a_put_of_unknown_outcome_is_settled_by_its_retry(programs):
-    impatient = ("--request-timeout", "800")
-    with Cluster(programs) as cluster:
-        cluster.start_all(*impatient)
-        client = register(cluster)
-        for number in range(1, 4):
-            leader = cluster.wait_settled()
-            followers = [node for node in cluster.up() if node != leader]
-            for node in followers:
-                cluster.pause(node)
-            first = put_once(cluster.addresses[leader], "k", number, f"{client}/{number}")
-            check_equal((first.code, first.outcome), ("fail", "unknown"), f"without a majority: {first}")
-            cluster.kill(leader)
-            for node in followers:
-                cluster.resume(node)
-            check_equal(put_retried(cluster, "k", number, f"{client}/{number}").code, "success", "its retry")
-            cluster.put_until_done("k", "another's")
-            cluster.start(leader, *impatient)
-            cluster.wait_settled()
-            again = put_retried(cluster, "k", number, f"{client}/{number}")
-            check_equal(again.code, "success", "a late retry")
-            check_equal(value_of(cluster, "k"), "another's", "what a late retry leaves")
-
-
-def tries_at_all_nodes_at_once_are_one_put(programs):
-    with Cluster(programs) as cluster:
-        leader = cluster.start_all()
-        client = register(cluster)
-        stop = threading.Event()
-        told = []
-
-        def try_again_and_again(number, address):
-            while not stop.is_set():
-                with contextlib.suppress(OSError, http.client.HTTPException):
-                    reply = put_once(address, f"k{number}", f"first {number}", f"{client}/{number}")
-                    if reply.code == "success" or reply.status == 409:
-                        told.append(reply)
-                time.sleep(0.01)
-
-        threads = [threading.Thread(target=try_again_and_again, args=(number, address))
-                   for number in (1, 2) for address in cluster.addresses]
-        for thread in threads:
-            thread.start()
-        try:
-            for number in (1, 2):
-                wait_until(lambda key=f"k{number}": "first" in cluster.get_until_answered(key).body, "the put")
-                cluster.put_until_done(f"k{number}", "second")
-            cluster.kill(leader)
-            cluster.put_until_done("k1", "third")
-            before = len(told)
-            wait_until(lambda: len(told) > before + 20, "more tries, at the new leader")
-        finally:
-            stop.set()
-            for thread in threads:
-                thread.join()
-        check(all(reply.body == '{"code":"success"}' for reply in told), f"{told[:5]}")
-        check_equal((value_of(cluster, "k1"), value_of(cluster, "k2")), ("third", "second"), "the values")
 
 
 def what_a_session_refuses_is_409_and_changes_nothing(programs):
@@ -221,9 +134,6 @@ def the_session_used_longest_ago_expires(programs):
 
 
 main([
-    a_retried_put_is_applied_once_across_leader_death_and_full_restart,
-    a_put_of_unknown_outcome_is_settled_by_its_retry,
-    tries_at_all_nodes_at_once_are_one_put,
     what_a_session_refuses_is_409_and_changes_nothing,
     bad_headers_are_refused_on_a_put_and_nothing_on_a_get,
     a_follower_names_the_leader_to_who_registers,

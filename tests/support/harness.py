@@ -117,10 +117,6 @@ def with_lifetime(seconds):
     return decorate
 
 
-def median(numbers):
-    return sorted(numbers)[len(numbers) // 2]
-
-
 class Reply:
     def __init__(self, status, headers, body):
         self.status = status
