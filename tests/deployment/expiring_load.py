@@ -1,5 +1,5 @@
 """Clients that use keys with a ttl at any member, whichever release it runs. They have the fields `done`, `failed` and
-`stop` of support.clients.Client.
+`stop` of clients.Client.
 
 They object if a key is gone while its ttl, counted from the sending of a successful request, has not passed. So a slow
 machine cannot make them fail."""

@@ -12,9 +12,9 @@ import re
 import tarfile
 import time
 
+from clients import Client, finish, lost
 from expiring_load import BriefWriter, LockHolder
 from support import parts
-from support.clients import Client, finish, lost
 from support.harness import (ETCDCTL, PATIENCE, Cluster, ask, check, check_equal, main, run, wait_for, wait_until,
                              with_lifetime)
 from testbed import eventually, must

@@ -24,11 +24,6 @@ class Vesper(Cluster):
     def __init__(self, build, count=NODES):
         super().__init__(types.SimpleNamespace(vesperd=str(build / "vesperd")), count)
 
-    def describe(self):
-        version = subprocess.run([self.programs.vesperd, "--version"], capture_output=True, text=True, check=True)
-        return f"{version.stdout.splitlines()[0]}: {self.programs.vesperd} 0 {self.ip_list} " \
-               f"--data-dir {self.data_dir(0)}"
-
 
 class VesperWithTls(SecureCluster):
     name = "vesper-tls"

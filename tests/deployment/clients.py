@@ -1,4 +1,4 @@
-"""Clients for failovers, restarts and upgrades: they put values, repeat tries, and look for lost values."""
+"""Clients for the test of upgrades: they put values, repeat tries, and look for lost values."""
 
 import json
 import random
@@ -60,19 +60,14 @@ class Client(threading.Thread):
         self.number, self.addresses, self.keys = number, addresses, keys
         self.patience, self.think = patience, think  # in seconds; `think`: the pause after each PUT
         self.turn = self.at = number % len(addresses)
-        self.connection, self.sent, self.is_redirected = None, None, False
-        self.done, self.tries, self.failed, self.stop = 0, 0, 0, False
+        self.connection, self.is_redirected = None, False
+        self.done, self.failed, self.stop = 0, 0, False
 
     def key_of(self, number):
         return f"client {self.number} key {number % self.keys}"
 
-    def on_done(self, sent, now):
-        """Called when a PUT is done. `sent`: when its successful try was sent."""
-
     def ask(self, method, path, body, headers):
         """Returns the reply's JSON if it is a success, or None."""
-        self.tries += 1
-        self.sent = time.monotonic()
         try:
             if self.connection is None:
                 self.connection = Connection(self.addresses[self.at])
@@ -116,9 +111,7 @@ class Client(threading.Thread):
             if not self.until_done("PUT", "/request", body, {"Idempotency-Key": f"{session}/{number}"}):
                 self.failed += 1
                 return
-            now = time.monotonic()
             self.done = number
-            self.on_done(self.sent, now)
             if self.think:
                 time.sleep(self.think)
 
@@ -135,14 +128,13 @@ def finish(clients):
         client.join()
 
 
-def lost(clients, acknowledged, last=None):
-    """Checks the last `last` keys of each client, or all: each must have at least the value of its last acknowledged
-    PUT. `acknowledged`: how many PUTs of each client were done. Returns a text for each of the first few lost
-    values."""
+def lost(clients, acknowledged):
+    """Each key of each client must have at least the value of its last acknowledged PUT. `acknowledged`: how many PUTs
+    of each client were done. Returns a text for each of the first few lost values."""
     told = []
     reader = Client(0, clients[0].addresses)
     for client, done in zip(clients, acknowledged):
-        for number in range(max(1, done + 1 - min(last or client.keys, client.keys)), done + 1):
+        for number in range(max(1, done + 1 - client.keys), done + 1):
             value = reader.value_at(client.key_of(number))
             is_there = value and value[0] == client.number and number <= value[1] <= client.done + 1
             if not is_there or client.key_of(value[1]) != client.key_of(number):
