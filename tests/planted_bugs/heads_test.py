@@ -38,6 +38,7 @@ BROKEN = [
     ("# seeds: 20", "# seeds: 20\n# invariants: progress", "is not '# KEY: VALUE'"),
     ("# seeds: 20", "# test: some\n# invariant: progress", "only a bug with"),
     ("# seeds: 20", "# verify: some\n# invariant: progress", "only a bug with"),
+    ("# seeds: 20", "# real: some", "needs a line '# invariant: NAME'"),
     (BODY, "", "has no patch after its header"),
     ("-    b)", "     b)", "come the old text"),
 ]

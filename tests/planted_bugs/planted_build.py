@@ -40,7 +40,10 @@ def is_stale(output: Path, source: str) -> bool:
 
 def write_bug(planted: planted_patches.Planted, changed: Path) -> set[str]:
     """Writes the files with the bug to `changed`, which must precede COPY on the include path. Returns their names."""
-    texts = planted_patches.changed_files(planted, COPY)
+    return write_texts(planted_patches.changed_files(planted, COPY), changed)
+
+
+def write_texts(texts: dict[str, str], changed: Path) -> set[str]:
     shutil.rmtree(changed, ignore_errors=True)
     for file, text in texts.items():
         (changed / file).parent.mkdir(parents=True, exist_ok=True)

@@ -7,8 +7,10 @@
     seeds: N         the hunt must find it within N seeds,
     or scenario: S   scenario S, written for the broken rule, must fail,
     or verify: S     two runs of scenario S must differ,
+    or real: S       the bug is in .cc files of net, and tests/cluster/scenarios/S.toml must fail with --real,
     or test: T       the bug only moves a threshold, and the unit test tests/sim/T_test.cc must fail
-    invariant: NAME  the violation that last found it, with `seeds` or `scenario`; `run --record` writes this line
+    invariant: NAME  the violation that last found it, with `seeds` or `scenario`; `run --record` writes this line.
+                     With `real`, the violation that each run must end with
 
 One or more replacements follow. The old text must be in its file exactly once; line breaks and indentation do not count.
 
@@ -27,10 +29,10 @@ KINDS = ("election", "replication", "commit", "persistence", "snapshot", "member
          "detection", "determinism", "store", "forwarding", "watches", "leases", "users", "service")
 # A source begins with a report that anyone can look up.
 REFERENCE = re.compile(r"[\w.-]+/[\w.-]+ (?:issue|pull request) #\d+|https://[^\s:]+")
-FINDERS = ("seeds", "scenario", "verify", "test")
+FINDERS = ("seeds", "scenario", "verify", "test", "real")
 KEYS = ("kind", "source", *FINDERS, "invariant")
 # Matches a misspelled key.
-LIKE_A_KEY = re.compile(r"#\s*(kind|source|seeds?|scenario|verify|test|invariant)s?\s*:", re.IGNORECASE)
+LIKE_A_KEY = re.compile(r"#\s*(kind|source|seeds?|scenario|verify|test|real|invariant)s?\s*:", re.IGNORECASE)
 
 
 class BadPatch(Exception):
@@ -49,6 +51,7 @@ class Planted:
     replacements: list  # of (file, old text, new text)
     test: str = ""
     invariant: str = ""  # empty: not recorded
+    real: str = ""  # a scenario
 
     @property
     def name(self):
@@ -110,7 +113,8 @@ def planted_from(path, text):
     source = values.get("source", "our own")
     return Planted(path, " ".join(what), values["kind"], "" if source == "our own" else source,
                    int(values.get("seeds", 0)), values.get("scenario", ""), values.get("verify", ""),
-                   list(replacements_in(path.name, text)), values.get("test", ""), values.get("invariant", ""))
+                   list(replacements_in(path.name, text)), values.get("test", ""), values.get("invariant", ""),
+                   values.get("real", ""))
 
 
 def check_values(name, text, values, what):
@@ -121,14 +125,17 @@ def check_values(name, text, values, what):
     if values.get("kind") not in KINDS:
         raise BadPatch(f"{name} needs a line '# kind: K', K one of {', '.join(KINDS)}")
     if sum(key in values for key in FINDERS) != 1:
-        raise BadPatch(f"{name} needs either a line '# seeds: N', '# scenario: NAME', '# verify: NAME' or '# test: NAME'")
+        raise BadPatch(f"{name} needs either a line '# seeds: N', '# scenario: NAME', '# verify: NAME', "
+                       "'# real: NAME' or '# test: NAME'")
     if not re.fullmatch(r"[1-9]\d*", values.get("seeds", "1")):
         raise BadPatch(f"{name}: '{values['seeds']}' is not a number of seeds")
-    for key in ("scenario", "verify"):
+    for key in ("scenario", "verify", "real"):
         if not re.fullmatch(r"\w+", values.get(key, "some")):
             raise BadPatch(f"{name}: '{values[key]}' is not the name of a scenario")
     if "invariant" in values and ("verify" in values or "test" in values):
-        raise BadPatch(f"{name}: only a bug with '# seeds:' or '# scenario:' has an invariant")
+        raise BadPatch(f"{name}: only a bug with '# seeds:', '# scenario:' or '# real:' has an invariant")
+    if "real" in values and "invariant" not in values:
+        raise BadPatch(f"{name} needs a line '# invariant: NAME', because it has '# real:'")
     source = values.get("source", "our own")
     if source != "our own" and not (REFERENCE.match(source) and ": " in source):
         raise BadPatch(f"{name}: a source is 'OWNER/NAME issue #N: what happened there' (or pull request), or 'our own'")

@@ -19,6 +19,7 @@ PROGRAM = WORK / "vesper-sim"
 CORRECT_PROGRAM = WORK / "vesper-sim-without-bug"
 TESTS = WORK / "sim_test"
 TESTS_TARGET = "tests/sim/sim_test"
+REAL_SCENARIOS = ROOT / "tests/cluster/scenarios"
 FOLDERS = ("core", "scenarios")
 JOBS = str(os.cpu_count() or 1)
 SEEDS_BETWEEN_LOOKS = 100  # how often a hunt with a limit looks at its CPU time

@@ -21,7 +21,8 @@ class Row:
     @property
     def finder(self):
         planted = self.planted
-        return planted.scenario or planted.test or (f"verify {planted.verify}" if planted.verify else str(planted.seeds))
+        named = planted.scenario or planted.real or planted.test
+        return named or (f"verify {planted.verify}" if planted.verify else str(planted.seeds))
 
     def small(self):
         """Steps before and after, and the seconds that it took."""
@@ -90,6 +91,7 @@ def markdown(bugs):
         "# Planted bugs", "",
         "Planted bugs test the simulator: each `.bug` file here is a patch that a hunt or a scenario must detect.",
         "A unit test detects one that only moves a threshold.",
+        "The bugs `net_*` are in code that the simulator does not run, so a scenario on real processes must detect them.",
         "[Plant a bug](../../core/CONTRIBUTING.md#plant-a-bug) shows how to write and run one, and how to generate this page.",
         "A bug from another implementation names its report. [Some known bugs are not planted](EQUIVALENT.md).", "",
         "| kind | bugs | of other implementations | for the hunt to find | for a scenario or test |",

@@ -62,6 +62,10 @@ def some_planted_bugs(runner, _stage):
     checks.plant(runner.report, "--build", runner.usual.folder, "--minutes", "6")
 
 
+def planted_in_vesperd(runner, _stage):
+    checks.plant(runner.report, "--build", runner.usual.folder, "--real")
+
+
 def pictures(runner, _stage):
     checks.planted(runner.usual, runner.report)
 
@@ -105,6 +109,7 @@ LINT = Stage("lint", "--ci", "the linters", linters, packages=("lint",))
 STAGES = (
     TESTS,
     Stage("planted", "--ci", "six minutes of planted bugs", some_planted_bugs, suites=("sim",)),
+    Stage("planted-real", "--full", "real runs find the bugs that are planted in net", planted_in_vesperd),
     Stage("exhaustive", "--full", "every bit flip, and every variant of a scenario", exhaustive_tests,
           suites=("sampled",)),
     Stage("pictures", "--full", "planted bugs in pictures, lessons and incidents", pictures, packages=("browser",)),
