@@ -274,7 +274,7 @@ int compare_worlds(const sim::Scenario& scenario, const std::string& name, const
                                                 : fail_line(name, run->result) + '\n';
     if (!text.empty()) fmt::print("the {} run:\n{}", world, text);
   }
-  fmt::print("{}", real_verdict_lines());
+  fmt::print("{}{}", real.result.passed ? real.result.explanation : "", real_verdict_lines());
   return combined_status(exit_status_of(simulated.result), exit_status_of(real.result));
 }
 

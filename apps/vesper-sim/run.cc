@@ -169,7 +169,8 @@ void print_result(const Form& form, const sim::RunResult& result, double wall) {
   fmt::print("{} scenario={} seed={} {}\n", verdict_of(result), form.scenario, result.seed,
              figures);
   if (form.is_alone) print_story(result);
-  if (form.is_alone && form.real != nullptr) fmt::print("{}", real_verdict_lines());
+  if (form.is_alone && form.real != nullptr)
+    fmt::print("{}{}", result.explanation, real_verdict_lines());
   fmt::print("{}{}", skipped_line(result.skipped), remarks_with_advice(result));
   if (!result.stuck.empty()) fmt::print("stuck: {}\n", result.stuck);
   const std::uint64_t time = result.marks["unchecked milliseconds"];

@@ -107,7 +107,7 @@ node::Answer answer_in(const HttpOutcome& outcome, std::string_view target,
   return is_absent ? node::Answer(node::Got{}) : node::Unknown{};
 }
 
-std::optional<node::NodeView> view_in(const HttpOutcome& outcome) {
+std::optional<Sample> sample_in(const HttpOutcome& outcome) {
   const rapidjson::Document body = body_of(outcome);
   if (!body.IsObject()) return std::nullopt;
   const net::JsonFields status(body);
@@ -132,11 +132,16 @@ std::optional<node::NodeView> view_in(const HttpOutcome& outcome) {
                       .checks = status.whole("checks"),
                       .differences = status.whole("differences")};
   if (status.text("phase") == "running") view.phase = node::Phase::kRunning;
+  if (status.text("phase") == "stopped") view.phase = node::Phase::kStopped;
   for (const node::Role role :
        {node::Role::kPreCandidate, node::Role::kCandidate, node::Role::kLeader}) {
     if (status.text("role") == node::role_name(role)) view.role = role;
   }
-  return view;
+  const auto time = [](double milliseconds) {
+    return Duration::microseconds(static_cast<std::int64_t>(milliseconds * 1000));
+  };
+  return Sample{view, time(status.object("last_minute").number("sync_median_ms")),
+                time(status.number("disk_wait_ms"))};
 }
 
 HttpCall call_for(const KeyQuery& query) {

@@ -22,8 +22,13 @@ node::Answer answer_in(const HttpOutcome& outcome, std::string_view target,
 // A node may spell a JSON string with other escapes than its client did. This is one spelling.
 std::string canonical_json(std::string_view value);
 
-// The reply to GET /status. Fields that the reply lacks keep their defaults.
-std::optional<node::NodeView> view_in(const HttpOutcome& outcome);
+// The reply to GET /status.
+struct Sample {
+  node::NodeView view;  // fields that the reply lacks keep their defaults
+  Duration sync_median;
+  Duration disk_wait;  // for how long the node's oldest open disk operation has lasted
+};
+std::optional<Sample> sample_in(const HttpOutcome& outcome);
 
 struct StoredKey {
   std::string value;  // as etcd's API shows it: a JSON string has no quotes

@@ -109,14 +109,18 @@ std::optional<int> Processes::poll_end(NodeId node) {
   return status;
 }
 
-std::string Processes::describe_end(NodeId node, int status) const {
+std::string Processes::log_end(NodeId node) const {
   std::ifstream log(file_of(node, ".log"));
-  std::string last;
+  std::string last = "nothing";
   for (std::string line; std::getline(log, line);) last = line.empty() ? last : line;
-  return fmt::format("{} {}. Its log ends with: {}", name_of(node),
+  return "Its log ends with: " + escape_unprintable(last);
+}
+
+std::string Processes::describe_end(NodeId node, int status) const {
+  return fmt::format("{} {}. {}", name_of(node),
                      WIFEXITED(status) ? fmt::format("exited with status {}", WEXITSTATUS(status))
                                        : "ended by " + signal_text(WTERMSIG(status)),
-                     last.empty() ? "nothing" : escape_unprintable(last));
+                     log_end(node));
 }
 
 std::vector<std::string> recordings_in(const std::filesystem::path& folder) {

@@ -35,7 +35,9 @@ class Processes {
   void wipe(NodeId node, bool keeps_running);
   // If the node's process has ended since the last call: its status, as waitpid gives it.
   std::optional<int> poll_end(NodeId node);
-  // Such as "n1 exited with status 1: " and the last line of the node's log.
+  // A sentence with the last line of the node's log.
+  std::string log_end(NodeId node) const;
+  // Such as "n1 exited with status 1", and log_end().
   std::string describe_end(NodeId node, int status) const;
   // The first refusal by the system. Empty: there was none.
   const std::string& problem() const { return problem_; }

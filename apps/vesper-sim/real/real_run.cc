@@ -14,6 +14,7 @@
 #include "sim/faults/quorum_guard.h"
 #include "sim/run/run.h"
 #include "sim/scenario/text.h"
+#include "sim/world/draws.h"
 
 namespace vesper::app::real {
 
@@ -69,6 +70,7 @@ class RealRun final : public sim::Run {
     const bool is_of_line = result_.line != 0 || result_.violation == "progress";
     if (is_of_line)
       replace_failure(history_.judge_order().or_else([this] { return busy_machine(); }));
+    if (real_.problem().empty()) result_.explanation += machine_line();
     return {result_, real_.origin()};
   }
 
@@ -76,7 +78,7 @@ class RealRun final : public sim::Run {
   bool take_input(Instant next) override { return real_.take_input(next); }
 
   std::string explain(const std::string& id) override {
-    if (id == kUndecided) return {};
+    if (!real_.problem().empty()) return {};
     std::vector<std::string> states;
     for (const NodeId node : nodes_) {
       const node::NodeView& view = world_.view(node);
@@ -87,24 +89,43 @@ class RealRun final : public sim::Run {
                                            node::role_name(view.role), view.term.value(),
                                            view.last.value(), view.applied.value()));
     }
-    return fmt::format("{}nodes: {}\n{}", sim::rule_line(id), fmt::join(states, "; "),
-                       explainer_.explain_faults(world_));
+    return fmt::format("{}nodes: {}\n{}", id == kUndecided ? "" : sim::rule_line(id),
+                       fmt::join(states, "; "), explainer_.explain_faults(world_));
   }
 
   void replace_failure(const std::optional<sim::Violation>& violation) {
     if (!violation) return;
-    result_.violation.clear();
-    fail(*violation);
+    result_.violation = violation->invariant;
+    result_.detail = violation->detail;
+    result_.explanation = explain(result_.violation);
+    if (is_undecided(result_)) return;
+    result_.found.clear();
+    result_.line = 0;
   }
 
-  // While this process waits for a CPU, no message passes between the nodes.
+  // A scenario's lines assume a machine without stalls. While this process waits for a CPU, not even
+  // a heartbeat passes between the nodes.
   std::optional<sim::Violation> busy_machine() const {
-    if (real_.longest_lag() < scenario_.cluster.election_timeout_min.value() / 2) return {};
+    const Duration stall = std::max(real_.pace().longest_lag, real_.pace().longest_disk_wait);
+    const bool has_deadline_of_scenario = result_.line != 0;
+    if (stall < (has_deadline_of_scenario ? scenario_.cluster.heartbeat_interval.value()
+                                          : scenario_.cluster.election_timeout_min.value()) /
+                    2)
+      return std::nullopt;
     return sim::Violation{
         .invariant = std::string(kUndecided),
-        .detail = fmt::format("this machine was too busy to keep the scenario's times, and was up "
-                              "to {} late. That may be why this failed: {}",
-                              sim::rounded_time(real_.longest_lag()), result_.detail)};
+        .detail = fmt::format("this machine was too busy, and stalled for {}. That may be why this "
+                              "failed: {}",
+                              sim::rounded_time(stall), result_.detail)};
+  }
+
+  std::string machine_line() const {
+    const RealWorld::Pace& pace = real_.pace();
+    return fmt::format(
+        "machine: median fsync {} (simulated: {}), longest wait for the disk {}, "
+        "longest wait for a CPU {}\n",
+        sim::rounded_time(pace.sync_median), sim::rounded_time(sim::mean_of(scenario_.disk.sync)),
+        sim::rounded_time(pace.longest_disk_wait), sim::rounded_time(pace.longest_lag));
   }
 
   // --- The end ---
@@ -152,7 +173,7 @@ class RealRun final : public sim::Run {
     renew_deadline();
     const auto has_caught_up = [this](NodeId node) {
       const std::optional<NodeId> leader = world_.leader();
-      return leader && (!sim::takes_part(world_, node) || world_.disk(node).is_unlinked() ||
+      return leader && (!sim::takes_part(world_, node) || real_.has_lost_files(node) ||
                         (node != leader && !sim::must_cooperate(world_, *leader, node)) ||
                         world_.view(node).applied == world_.view(*leader).last);
     };
@@ -209,9 +230,7 @@ class RealRun final : public sim::Run {
   // Requires: all faults have ended.
   void judge_stores() {
     std::vector<NodeId> members = nodes_;
-    std::erase_if(members, [this](NodeId node) {
-      return world_.is_wiped(node) || world_.disk(node).is_unlinked();
-    });
+    std::erase_if(members, [this](NodeId node) { return real_.has_lost_files(node); });
     if (2 * members.size() <= nodes_.size()) {
       if (const auto violation = history_.judge_order()) return fail(*violation);
       return fail(std::string(kUndecided),

@@ -34,7 +34,8 @@ class RealRunner {
     std::string file;
     bool is_written = false;
   };
-  // A run that does not pass leaves its files in a new folder, which its explanation names.
+  // The result's explanation says how fast the machine was, also if the run has passed. A run that
+  // does not pass leaves its files in a new folder, which the explanation names.
   // Requires: check_for_real_run has passed.
   sim::RunResult run(const sim::Scenario& scenario, sim::RunOptions options,
                      WantedPicture* picture = nullptr) const;

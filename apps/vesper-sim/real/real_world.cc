@@ -7,7 +7,6 @@
 #include <csignal>
 #include <utility>
 
-#include "apps/vesper-sim/real/messages.h"
 #include "sim/check/liveness/reach.h"
 
 namespace vesper::app::real {
@@ -47,7 +46,7 @@ bool RealWorld::take_input(Instant next) {
     serve_until(origin_ + (next - Instant()));
     // Due events come first, so that no answer gets an earlier time than its true one.
     const Instant present = Instant() + (read_clock() - origin_);
-    longest_lag_ = std::max(longest_lag_, present - next);
+    pace_.longest_lag = std::max(pace_.longest_lag, present - next);
     if (present >= next) return false;
     advance_to(present);
     sockets_.serve();
@@ -61,6 +60,7 @@ void RealWorld::start() {
   observers.tell<&sim::WorldObserver::on_world>(config());
   if (problem().empty()) await_cluster();
   origin_ = read_clock();
+  pace_ = {};
   sample_again();
   direct_clients->on_start();
 }
@@ -92,7 +92,6 @@ void RealWorld::start_process(NodeId node) {
   // Until its first sample, the process counts as a follower with what its last life has stored.
   const node::NodeView last = is_wiped(node) ? node::NodeView() : view(node);
   set_view(node, {.id = node,
-                  .phase = last.phase,
                   .term = last.term,
                   .vote = last.vote,
                   .base = last.base,
@@ -150,20 +149,26 @@ void RealWorld::wipe(NodeId node, bool keeps_running, bool /*keeps_folders*/) {
   World::wipe(node, true, false);
 }
 
-// A node that has lost its files may refuse to go on.
 void RealWorld::look_for_end(NodeId node) {
   const std::optional<int> status = processes_.poll_end(node);
   if (!status || !is_up(node)) return;
-  forget_process(node);
   // SIGTERM itself ends a process that has only just begun.
   const bool is_graceful = *status == 0 || (WIFSIGNALED(*status) && WTERMSIG(*status) == SIGTERM);
-  if (is_terminating(node) && is_graceful) return exit(node);
+  if (is_terminating(node) && is_graceful) {
+    forget_process(node);
+    return exit(node);
+  }
+  note_stop(node, WIFEXITED(*status), processes_.describe_end(node, *status));
+}
+
+// Only a node that has lost its files may refuse to go on.
+void RealWorld::note_stop(NodeId node, bool may_have_cause, const std::string& how) {
+  forget_process(node);
   machine_of(node).has_stopped = true;
   note_roles_changed();
   direct_clients->on_disconnect(node);
-  const bool has_cause = WIFEXITED(*status) && (is_wiped(node) || disk(node).is_unlinked());
-  if (!has_cause && !violation_)
-    violation_ = {.invariant = "explained-stop", .detail = processes_.describe_end(node, *status)};
+  if (!violation_ && !(may_have_cause && has_lost_files(node)))
+    violation_ = {.invariant = "explained-stop", .detail = how};
 }
 
 // --- Samples ---
@@ -185,7 +190,7 @@ void RealWorld::ask_for_views() {
     if (!is_up(node) || has_stopped(node) || calls_.is_open(known.status_call)) continue;
     known.status_call =
         calls_.begin(node, {.target = "/status"}, [=, this, &known](const HttpOutcome& outcome) {
-          known.sampled = view_in(outcome);
+          known.sampled = sample_in(outcome);
           if (std::ranges::none_of(nodes_, is_awaited)) publish_views();
         });
   }
@@ -193,10 +198,14 @@ void RealWorld::ask_for_views() {
 
 void RealWorld::publish_views() {
   for (const NodeId node : nodes_) {
-    const std::optional<node::NodeView> sampled = std::exchange(known_[node.value()].sampled, {});
+    const std::optional<Sample> sampled = std::exchange(known_[node.value()].sampled, {});
     if (!sampled) continue;
     known_[node.value()].has_answered = true;
-    set_view(node, *sampled);
+    pace_.longest_disk_wait = std::max(pace_.longest_disk_wait, sampled->disk_wait);
+    if (sampled->view.role == node::Role::kLeader) pace_.sync_median = sampled->sync_median;
+    set_view(node, sampled->view);
+    if (sampled->view.phase == node::Phase::kStopped && !is_terminating(node))
+      note_stop(node, true, name_of(node) + " has stopped itself. " + processes_.log_end(node));
   }
 }
 

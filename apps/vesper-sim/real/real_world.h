@@ -6,7 +6,7 @@
 #include <map>
 #include <set>
 
-#include "apps/vesper-sim/real/node_calls.h"
+#include "apps/vesper-sim/real/messages.h"
 #include "apps/vesper-sim/real/processes.h"
 #include "apps/vesper-sim/real/proxy.h"
 #include "sim/check/violation.h"
@@ -29,11 +29,17 @@ class RealWorld final : public sim::World {
   Instant origin() const { return origin_; }
   // Whether the node's present process has told its state.
   bool has_answered(NodeId node) const { return is_up(node) && known_[node.value()].has_answered; }
+  bool has_lost_files(NodeId node) const { return is_wiped(node) || disk(node).is_unlinked(); }
   // The terms in which a sample has shown a leader.
   std::size_t elections() const { return led_terms_.size(); }
-  // The most by which an event has been late, because this process had no CPU or too much work.
-  Duration longest_lag() const { return longest_lag_; }
-  // The first node that has ended without a cause.
+  // How fast the machine has been.
+  struct Pace {
+    Duration longest_lag;  // of an event, because this process had no CPU or too much work
+    Duration longest_disk_wait;
+    Duration sync_median;  // in the last minute, at the leader
+  };
+  const Pace& pace() const { return pace_; }
+  // The first node that has stopped without a cause.
   const std::optional<sim::Violation>& violation() const { return violation_; }
   // Why the run cannot go on, if the cause is no fault of the nodes. Otherwise empty.
   std::string problem() const;
@@ -58,7 +64,7 @@ class RealWorld final : public sim::World {
  private:
   struct Known {
     node::NodeView view;
-    std::optional<node::NodeView> sampled;  // waits for the other samples of its round
+    std::optional<Sample> sampled;  // waits for the other samples of its round
     std::uint64_t status_call = 0;
     bool has_answered = false;
   };
@@ -68,6 +74,7 @@ class RealWorld final : public sim::World {
   void start_process(NodeId node);
   void forget_process(NodeId node);
   void look_for_end(NodeId node);
+  void note_stop(NodeId node, bool may_have_cause, const std::string& how);
   void sample_again();
   void ask_for_views();
   void publish_views();
@@ -85,7 +92,7 @@ class RealWorld final : public sim::World {
   std::map<RequestId, std::uint64_t> requests_;  // of clients, and their calls
   std::set<Term> led_terms_;
   Instant origin_;
-  Duration longest_lag_;
+  Pace pace_;
   std::optional<sim::Violation> violation_;
   std::string failed_start_;
 };
