@@ -143,7 +143,10 @@ class ComparedRun final : private sim::TraceSink, public sim::Trace {
       moments.push_back({step.at, text});
       faults_.erase(step.at);
     }
-    for (const auto& [at, text] : faults_) moments.push_back({at, text});
+    for (const auto& [at, text] : faults_) {
+      // The final checks end faults too, which no line of the scenario has asked for.
+      if (at <= result.played_until.value_or(at)) moments.push_back({at, text});
+    }
     std::vector<sim::Outage> outages = story.outages;
     std::ranges::stable_sort(outages, std::greater(), &sim::Outage::length);
     for (const sim::Outage& outage : outages | std::views::take(kOutagesShown)) {
@@ -205,7 +208,8 @@ int print_outcome(char side, const sim::RunResult& result) {
   const int status = exit_status_of(result);
   std::string verdict = status == kExitPassed ? "PASS" : "UNDECIDED: a line has tested nothing";
   if (!result.passed)
-    verdict = fmt::format("FAIL violation={} at={}s", result.violation, seconds_text(result.at));
+    verdict = fmt::format("{} violation={} at={}s", verdict_of(result), result.violation,
+                          seconds_text(result.at));
   fmt::print("{}: {}, hash={:016x}\n", side, verdict, result.hash);
   for (const std::string& line : {clients_line(result), skipped_line(result.skipped)}) {
     if (!line.empty()) fmt::print("   {}", line);
@@ -294,7 +298,7 @@ int compare_apart(const std::function<int(LastEvent&)>& compare) {
 int diff_worlds(const DiffCommand& command) {
   const Result<sim::Scenario> loaded = command.variation.applied_once(load_scenario(command.first));
   if (!loaded.ok()) return refuse_input(loaded.error().message);
-  const Status possible = check_for_real_run(loaded.value(), command.first, command.variation);
+  const Status possible = check_for_real_run(loaded.value(), command.first);
   if (!possible.ok()) return refuse_input(possible.error().message);
   const auto runner = RealRunner::make(true);
   if (!runner.ok()) return refuse_input(runner.error().message);

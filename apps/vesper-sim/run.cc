@@ -315,8 +315,7 @@ void add_case(Junit& junit, const Form& form, int status, double wall, const std
 
 Result<sim::Scenario> scenario_for(const std::string& name, const RunCommand& command) {
   Result<sim::Scenario> loaded = command.variation.applied_once(load_or_draw(name, command.seed));
-  if (loaded.ok() && command.real)
-    VESPER_TRY(check_for_real_run(loaded.value(), name, command.variation));
+  if (loaded.ok() && command.real) VESPER_TRY(check_for_real_run(loaded.value(), name));
   return loaded;
 }
 

@@ -456,19 +456,12 @@ void Run::judge_final_condition() {
     fail("final", wanted.that->text(), wanted.that->values(script_), wanted.line);
 }
 
-void Run::remark_on_final() {
+void Run::remark_on_final_condition() {
   const FinalSpec& wanted = scenario_.at_end;
-  const auto add = [&](const std::string& text) {
-    result_.remarks.push_back({Remark::kUndefined, wanted.line.value, text});
-  };
-  const auto runs = [&](const raft::Member& each) {
-    return world_.is_up(each.id) && !world_.has_stopped(each.id);
-  };
-  if (wanted.that && !wanted.that->judge(script_).is_certain) {
-    add("[final] held only on undefined values: " + wanted.that->values(script_));
-  } else if (!wanted.values.empty() && std::ranges::none_of(world_.members().members(), runs)) {
-    add("the values of [final] were never compared, because no member runs");
-  }
+  if (!wanted.that || wanted.that->judge(script_).is_certain) return;
+  result_.remarks.push_back(
+      {Remark::kUndefined, wanted.line.value,
+       "[final] held only on undefined values: " + wanted.that->values(script_)});
 }
 
 void Run::fail_at_step(const Step& step, const std::string& cause) {

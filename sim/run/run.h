@@ -48,7 +48,7 @@ class Run : private StepWatcher {
   void check_answers();
   void judge_expectations();
   void judge_final_condition();
-  void remark_on_final();
+  void remark_on_final_condition();
   // Fails the run for a step that has not run. `cause` follows what the step waits for.
   void fail_at_step(const Step& step, const std::string& cause = {});
   bool failed() const { return !result_.violation.empty(); }

@@ -55,6 +55,18 @@ class CheckedRun final : public Run {
     return why_not_formed(world_, faults_).value_or(detail + lasting_hindrances(world_));
   }
 
+  void remark_on_final() {
+    const FinalSpec& wanted = scenario_.at_end;
+    const auto runs = [&](const raft::Member& each) {
+      return world_.is_up(each.id) && !world_.has_stopped(each.id);
+    };
+    remark_on_final_condition();
+    if (wanted.values.empty() || std::ranges::any_of(world_.members().members(), runs)) return;
+    result_.remarks.push_back(
+        {Remark::kUndefined, wanted.line.value,
+         "the values of [final] were never compared, because no member runs"});
+  }
+
   // A step that never ran explains what is missing after it, so it comes first.
   void judge_steps() {
     const Step* const step = script_.first_not_run();

@@ -449,12 +449,18 @@ std::string Condition::text_of(Comparisons comparisons) const {
   return fmt::format("\"{}\"", fmt::join(texts, "\", \""));
 }
 
+std::vector<std::vector<ConditionValue>> Condition::compared_values() const {
+  std::vector<Sum> all;
+  for (const Op& op : program_) {
+    Sum& both = all.emplace_back(op.left);
+    both.insert(both.end(), op.right.begin(), op.right.end());
+  }
+  return all;
+}
+
 std::vector<ConditionValue> Condition::all_values() const {
   std::vector<Value> all;
-  for (const Op& op : program_) {
-    all.insert(all.end(), op.left.begin(), op.left.end());
-    all.insert(all.end(), op.right.begin(), op.right.end());
-  }
+  for (const Sum& each : compared_values()) all.insert(all.end(), each.begin(), each.end());
   return all;
 }
 

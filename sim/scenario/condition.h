@@ -96,6 +96,8 @@ class Condition {
   std::string values(const ConditionContext& context) const;
   const std::string& text() const { return text_; }
   std::vector<ConditionValue> all_values() const;
+  // The same, with a list for each comparison.
+  std::vector<std::vector<ConditionValue>> compared_values() const;
   // Its values that name a step.
   std::vector<ConditionValue> past_values() const;
   // Those of keys and leases.

@@ -10,6 +10,7 @@ import shutil
 import signal
 import subprocess
 import tempfile
+import time
 from collections.abc import Iterator
 
 from support.harness import PATIENCE, ask, check, check_equal, dying_with_parent, main, run, wait_until
@@ -39,7 +40,12 @@ class Place:
         self.options = {"cwd": folder, "env": {**os.environ, "TMPDIR": str(self.temporary)}}
 
     def run(self, *words, status=0):
-        done = run([*self.program, *words], timeout=4 * PATIENCE, **self.options)
+        for _ in range(3):
+            done = run([*self.program, *words], timeout=4 * PATIENCE, **self.options)
+            if "too busy" not in done.stdout:
+                break
+            for kept in self.temporary.iterdir():
+                shutil.rmtree(kept)
         check_equal(done.returncode, status, f"the exit status of {words}: {done.stdout}{done.stderr}")
         check_equal(self.nodes(), [], "the nodes that are left")
         return done.stdout + done.stderr
@@ -133,6 +139,27 @@ def no_process_outlives_a_signal(programs):
                 wait_until(lambda: not here.nodes(), "the nodes end")
 
 
+def a_run_that_falls_behind_has_no_verdict(programs):
+    with place(programs, ENDLESS) as here, here.started("run", "s.toml", "--real") as process:
+        wait_until(here.has_paused_node, "the scenario runs")
+        os.killpg(process.pid, signal.SIGSTOP)
+        time.sleep(1.5)
+        os.killpg(process.pid, signal.SIGCONT)
+        said = process.communicate(timeout=PATIENCE)[0]
+        check(process.returncode == 3 and "behind the scenario's times" in said, said)
+
+
+def the_end_fits_any_scenario(programs):
+    """The duration is between two samples, a client still waits, and the command has a child that it did not start."""
+    text = HEAD.replace("count = 2", 'count = 2, timeout = "1h", stray = 1') + """duration = "4005ms"
+step = [{ when = "leader exists", do = "pause", node = "follower[0]" }]
+final = { progress = false }
+"""
+    with place(programs, text) as here:
+        here.program = ["bash", "-c", 'exec "$0" "$@" > >(cat)', *here.program]
+        check("PASS" in here.run("run", "s.toml", "--real"), "the verdict")
+
+
 def a_failed_start_leaves_no_process(programs):
     with place(programs, FAILOVER) as here:
         here.copy_programs(programs, "vesper_sim")
@@ -199,6 +226,13 @@ final = { value = { "a/1" = "7", "a/2" = '"\\u00e9\\/"' } }
 """
     with place(programs, text) as here:
         here.run("run", "s.toml", "--real", "--strict", "--set", "duration=8s")
+    text = HEAD + """duration = "1s"
+step = [{ when = "successes > 0", do = "put", node = "leader", key = "a", value = '"1"' }]
+final = { value = { a = "1" } }
+"""
+    with place(programs, text) as here:
+        done = run([*here.program, "run", "s.toml", "--real"], timeout=4 * PATIENCE, **here.options)
+        check(done.returncode != 0 and 'hold "1" for "a", not 1' in done.stdout, str(done))
 
 
 def other_lines_are_refused_with_their_positions(programs):
@@ -210,6 +244,11 @@ def other_lines_are_refused_with_their_positions(programs):
             ('[[link]]\nfrom = "n0"\nto = "n1"\nlose = ["3"]', "6:1: lose", "TCP"),
             ("cluster = { nodes = 3, spares = 1 }", "3:24: spares", "can set only nodes"),
             ("[cluster]\nnodes = [3, 11]", "4:1: nodes", "at most 9"),
+            ("cluster.trailing_entries = 2000000000", "3:9: trailing_entries", "at most"),
+            ('cluster = { heartbeat_interval = "1500us" }', "3:13: heartbeat_interval", "whole milliseconds"),
+            ('step = [{ at = "1s", do = "note" },\n{ at = "2s", do = "timeout", node = "n0" }]', "4:14: do", "timeout"),
+            ('[[expect]]\nnever = "n0.last > leader.last"', "4:1: never", "different moments"),
+            ('[nemesis]\nkinds = ["network"]', "4:1: kinds", "crash, stop"),
             ("[[clients]]\ncalls = true", "4:1: calls", "put and get"),
             ("[[clients]]\ncount = 600\n[[clients]]\ncount = 600", "6:1: count", "at most 1000"),
             ("[final]\nrecovery = true", "4:1: recovery", "its own checks"),
@@ -230,7 +269,7 @@ def other_lines_are_refused_with_their_positions(programs):
     with place(programs, FAILOVER) as here:
         for command in ("run", "hunt", "diff"):
             said = here.run(command, "s.toml", "--real", "--set", "network.drop=0.1", status=2)
-            check("with --set" in said and "drop: a real run" in said, said)
+            check("--set drop: a real run" in said, said)
         check("needs a scenario" in here.run("hunt", "--real", status=2), "a random hunt")
         check("needs a scenario" in here.run("run", "--seed", "1", "--real", status=2), "a random scenario")
         check_equal(os.listdir(here.temporary), [], "the files that are left")
@@ -238,6 +277,7 @@ def other_lines_are_refused_with_their_positions(programs):
 
 if __name__ == "__main__":
     main([a_failure_keeps_its_evidence, a_node_that_dies_by_itself_fails_the_run, no_process_outlives_a_signal,
+          a_run_that_falls_behind_has_no_verdict, the_end_fits_any_scenario,
           a_failed_start_leaves_no_process, two_runs_stay_apart_and_on_loopback, diff_shows_both_worlds,
           conditions_see_keys_and_cut_links, other_lines_are_refused_with_their_positions,
           a_bundled_scenario_passes_without_privileges])

@@ -72,10 +72,9 @@ Result<HuntPlan> HuntPlan::make(const std::vector<std::string>& scenarios, Seeds
 }
 
 Status HuntPlan::make_real() {
-  if (is_random()) return check_for_real_run({}, {}, {});
+  if (is_random()) return check_for_real_run({}, {});
   for (std::size_t group = 0; group < groups(); ++group) {
-    VESPER_TRY(check_for_real_run(scenarios_[group], names_[group].name,
-                                  variation_of(group * seeds_.count())));
+    VESPER_TRY(check_for_real_run(scenarios_[group], names_[group].name));
   }
   const auto runner = RealRunner::make(true);
   if (!runner.ok()) return runner.error();

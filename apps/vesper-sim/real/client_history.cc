@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <set>
-
 #include "apps/vesper-sim/watch.h"
 #include "net/json/json.h"
 #include "sim/check/clients/linearizability.h"
@@ -36,22 +34,24 @@ void ClientHistory::on_answer(Instant at, sim::OperationId id, const node::Answe
   if (const SharedBytes* const value = sim::value_of(answer)) operation.value = value->text();
 }
 
-void ClientHistory::add_final_reads(const KeyPage& store, Instant from, Instant to) {
-  std::map<std::string, std::optional<std::string>> values;
+ClientHistory::Values ClientHistory::add_final_reads(const KeyPage& store, Instant from,
+                                                     Instant to) {
+  std::map<std::string, std::string> as_strings;
   for (const auto& [key, stored] : store.keys)
-    net::append_json_string(stored.value, values[key].emplace());
+    net::append_json_string(stored.value, as_strings[key]);
+  Values values(as_strings.begin(), as_strings.end());
   std::uint64_t client = 0;
   for (const sim::HistoryOperation& each : history_) {
     client = std::max(client, each.client + 1);
     std::optional<std::string>& value = values[each.key];
-    // Only a JSON string has lost its quotes in the store.
-    if (value && each.kind == OperationKind::kPut && each.value == store.keys.at(each.key).value)
+    // The store shows 1 and "1" alike. The last put that fits tells which one is meant.
+    if (value && each.kind == OperationKind::kPut && sim::takes_effect(each) &&
+        (each.value == store.keys.at(each.key).value || each.value == as_strings[each.key]))
       value = each.value;
   }
-  for (auto& [key, value] : values) {
-    history_.push_back(
-        {client++, OperationKind::kGet, key, std::move(value), from, to, HistoryOutcome::kOk});
-  }
+  for (const auto& [key, value] : values)
+    history_.push_back({client++, OperationKind::kGet, key, value, from, to, HistoryOutcome::kOk});
+  return values;
 }
 
 std::optional<sim::Violation> ClientHistory::judge_order() const {
@@ -62,7 +62,8 @@ std::optional<sim::Violation> ClientHistory::judge_order() const {
                         .detail = judged.detail};
 }
 
-std::optional<sim::Violation> ClientHistory::judge_versions(const KeyPage& store) const {
+std::optional<sim::Violation> ClientHistory::judge_versions(const KeyPage& store,
+                                                            Instant from) const {
   struct Puts {
     std::int64_t acknowledged = 0;
     std::int64_t unknown = 0;
@@ -71,8 +72,8 @@ std::optional<sim::Violation> ClientHistory::judge_versions(const KeyPage& store
   for (const sim::HistoryOperation& each : history_) {
     if (each.kind != OperationKind::kPut) continue;
     Puts& of_key = puts[each.key];
-    of_key.acknowledged += each.outcome == HistoryOutcome::kOk ? 1 : 0;
-    of_key.unknown += each.outcome == HistoryOutcome::kUnknown ? 1 : 0;
+    if (sim::takes_effect(each))
+      ++(sim::end_of(each) <= from ? of_key.acknowledged : of_key.unknown);
   }
   for (const auto& [key, of_key] : puts) {
     const std::int64_t version = store.keys.contains(key) ? store.keys.at(key).version : 0;

@@ -12,13 +12,14 @@ class ClientHistory final : public sim::WorldObserver {
  public:
   const sim::History& history() const { return history_; }
   // Adds a read of each key to the history. `store` has all keys, and was read linearizably between
-  // the two instants.
-  void add_final_reads(const KeyPage& store, Instant from, Instant to);
+  // the two instants. Returns each value as JSON text.
+  using Values = std::map<std::string, std::optional<std::string>>;
+  Values add_final_reads(const KeyPage& store, Instant from, Instant to);
   // The violation may be kUndecided.
   std::optional<sim::Violation> judge_order() const;
   // Compares the version of each key with the puts of that key. This also finds a lost put that a
-  // later one has overwritten before any client could miss it.
-  std::optional<sim::Violation> judge_versions(const KeyPage& store) const;
+  // later one has overwritten before any client could miss it. The read of `store` began at `from`.
+  std::optional<sim::Violation> judge_versions(const KeyPage& store, Instant from) const;
 
   void on_invoke(Instant at, const sim::Operation& operation) override;
   void on_answer(Instant at, sim::OperationId id, const node::Answer& answer) override;

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <map>
 #include <ranges>
+#include <set>
 #include <span>
 #include <utility>
 
@@ -61,11 +62,11 @@ constexpr std::string_view kOtherActions[] = {"wipe", "unplug", "restart", "resu
                                               "heal", "mend",   "unclog",  "calm",
                                               "put",  "get",    "clients", "note"};
 constexpr std::string_view kQuantities[] = {
-    "up",        "role",    "term",          "vote",      "leader",    "commit",      "applied",
-    "last",      "durable", "base",          "snapshot",  "restored",  "keys",        "sessions",
-    "hash",      "voting",  "leased",        "relayed",   "checks",    "differences", "leaders",
-    "running",   "faults",  "operations",    "successes", "redirects", "unknown",     "overdue",
-    "transfers", "retries", "follower_reads"};
+    "up",        "role",        "term",    "vote",      "leader",   "commit",
+    "applied",   "last",        "durable", "base",      "snapshot", "restored",
+    "keys",      "sessions",    "hash",    "voting",    "leased",   "relayed",
+    "checks",    "differences", "leaders", "running",   "faults",   "operations",
+    "successes", "redirects",   "unknown", "transfers", "retries",  "follower_reads"};
 
 bool has(Words words, std::string_view word) {
   return std::ranges::contains(words, word);
@@ -146,29 +147,48 @@ std::optional<RuleProblem> problem_of(sim::Step step) {
   return needs_state ? std::optional(RuleProblem{"node", kSeesNoStates}) : std::nullopt;
 }
 
-// Collects the refusals, in the order of the file.
+// The nodes are sampled at slightly different moments, so a follower may seem ahead of its leader.
+bool compares_moving_values(const sim::Condition& condition) {
+  constexpr std::string_view kMoving[] = {"term", "commit", "applied", "last",    "durable",
+                                          "hash", "keys",   "base",    "snapshot"};
+  return std::ranges::any_of(condition.compared_values(), [&](const auto& values) {
+    std::set<std::string> nodes;
+    for (const sim::ConditionValue& each : values) {
+      if (each.field != nullptr && each.at.empty() && has(kMoving, each.field->name))
+        nodes.insert(sim::format_selector(each.node));
+    }
+    return nodes.size() > 1;
+  });
+}
+
+// Collects the refusals, in the order of the file. A table is a path, such as "step[2]"; the top
+// level is the empty path.
 class Refusals {
  public:
-  // Requires: the text is a valid scenario.
-  Refusals(std::string_view text, std::string_view file) : root_(toml::parse(text)), file_(file) {}
+  Refusals(const sim::Scenario& scenario, std::string_view file)
+      : written_(toml::parse(scenario.source.value ? *scenario.source.value : "")),
+        varied_(toml::parse(sim::rewrite_scenario(scenario))),
+        file_(file) {}
 
-  // `table` is a path, such as "step[2]". A key that the text lacks gets the table's position.
   void add(const std::string& table, std::string_view key, std::string_view why) {
-    const toml::table* const found = root_.at_path(table).as_table();
-    const auto pair = (found ? found : &root_)->find(key);
-    const bool has_key = pair != (found ? found : &root_)->end();
-    add(has_key ? pair->first.source() : (found ? found : &root_)->source(), key, why);
+    const toml::table& written = table_in(written_, table);
+    const auto pair = written.find(key);
+    const auto [line, column] =
+        (pair == written.end() ? written.source() : pair->first.source()).begin;
+    const bool is_of_option = pair == written.end() && table_in(varied_, table).contains(key);
+    const std::string where =
+        is_of_option ? "--set" : fmt::format("{}:{}:{}:", file_, line, column);
+    lines_.emplace(std::pair(line, column), fmt::format("{} {}: a real run {}\n", where, key, why));
   }
-  // `name` is a table or a list of tables; empty: the top level.
-  void allow_only(std::string_view name, Words keys, std::string_view why) {
-    const auto look = [&](const toml::node& table) {
-      for (const auto& [key, value] : *table.as_table()) {
-        if (!has(keys, key.str())) add(key.source(), key.str(), why);
+  // `name` may also be that of a list of tables.
+  void allow_only(const std::string& name, Words keys, std::string_view why) {
+    const toml::array* const list = varied_[name].as_array();
+    for (std::size_t i = 0; i < (list == nullptr ? 1 : list->size()); ++i) {
+      const std::string table = list == nullptr ? name : fmt::format("{}[{}]", name, i);
+      for (const auto& [key, value] : table_in(varied_, table)) {
+        if (!has(keys, key.str())) add(table, key.str(), why);
       }
-    };
-    const toml::node* const node = name.empty() ? &root_ : root_.get(name);
-    if (node != nullptr && node->is_table()) look(*node);
-    if (node != nullptr && node->is_array()) std::ranges::for_each(*node->as_array(), look);
+    }
   }
 
   Status status() const {
@@ -177,20 +197,36 @@ class Refusals {
     for (const auto& [position, line] : lines_ | std::views::take(kRefusalsShown)) text += line;
     if (lines_.size() > kRefusalsShown)
       text += fmt::format("and {} more\n", lines_.size() - kRefusalsShown);
-    return invalid(text + "Remove these lines, or run the scenario without --real");
+    return invalid(text + "Remove these keys, or run the scenario without --real");
   }
 
  private:
-  void add(const toml::source_region& where, std::string_view key, std::string_view why) {
-    lines_.emplace(std::pair(where.begin.line, where.begin.column),
-                   fmt::format("{}:{}:{}: {}: a real run {}\n", file_, where.begin.line,
-                               where.begin.column, key, why));
+  static const toml::table& table_in(const toml::table& root, const std::string& path) {
+    static const toml::table kMissing;
+    const toml::table* const found = path.empty() ? &root : root.at_path(path).as_table();
+    return found == nullptr ? kMissing : *found;
   }
 
-  const toml::table root_;
+  const toml::table written_;  // in the file
+  const toml::table varied_;   // after --set
   const std::string_view file_;
-  std::map<std::pair<toml::source_index, toml::source_index>, std::string> lines_;
+  std::multimap<std::pair<toml::source_index, toml::source_index>, std::string> lines_;
 };
+
+void refuse_numbers(const sim::ClusterSpec& cluster, Refusals& refusals) {
+  for (const auto& [key, value, most] :
+       {std::tuple("nodes", cluster.nodes, kNodesMost),
+        std::tuple("lease_drift_ppm", cluster.lease_drift_ppm, kLeaseDriftMost),
+        std::tuple("trailing_entries", cluster.trailing_entries, sim::bounds::kBillion)}) {
+    if (value.high > most) refusals.add("cluster", key, fmt::format("takes at most {}", most));
+  }
+  sim::visit_cluster_keys(cluster, [&](const sim::ClusterKey& key, const auto& value, auto&) {
+    if constexpr (std::is_same_v<decltype(value), const sim::Durations&>) {
+      if (has(kClusterKeys, key.name) && value.low.nanoseconds() % 1'000'000 != 0)
+        refusals.add("cluster", key.name, "takes only whole milliseconds");
+    }
+  });
+}
 
 void refuse_settings(const sim::Scenario& scenario, Refusals& refusals) {
   refusals.allow_only("", kTables,
@@ -198,14 +234,11 @@ void refuse_settings(const sim::Scenario& scenario, Refusals& refusals) {
                       "only the clients of [[clients]]");
   refusals.allow_only("cluster", kClusterKeys,
                       fmt::format("can set only {}", fmt::join(kClusterKeys, ", ")));
-  for (const std::string_view table : {"network", "link"})
+  for (const char* const table : {"network", "link"})
     refusals.allow_only(table, kLinkKeys, "can set only `delay`, because nodes use TCP");
   refusals.allow_only("clients", kClientKeys, "has only clients that put and get");
   refusals.allow_only("final", kFinalKeys, "has its own checks: give only that, value or progress");
-  if (scenario.cluster.nodes.high > kNodesMost)
-    refusals.add("cluster", "nodes", fmt::format("has at most {} nodes", kNodesMost));
-  if (scenario.cluster.lease_drift_ppm.high > kLeaseDriftMost)
-    refusals.add("cluster", "lease_drift_ppm", fmt::format("takes at most {}", kLeaseDriftMost));
+  refuse_numbers(scenario.cluster, refusals);
   std::uint64_t clients = 0;
   for (std::size_t i = 0; i < scenario.clients.size() && clients <= kClientsMost; ++i) {
     if ((clients += scenario.clients[i].count.high) <= kClientsMost) continue;
@@ -229,22 +262,30 @@ void refuse_steps(const sim::Scenario& scenario, Refusals& refusals) {
   }
   if (!scenario.nemesis) return;
   if (forms && scenario.nemesis->from < kBootstrapTime) refusals.add("nemesis", "from", kIsFormed);
+  // Each `network` of a nemesis changes more than the delay.
+  const Words kinds = Words(kFaults).first(std::size(kFaults) - 1);
   if (!std::ranges::all_of(scenario.nemesis->kinds.value_or(sim::usual_nemesis_kinds()),
-                           [](const std::string& kind) { return has(kFaults, kind); }))
+                           [&](const std::string& kind) { return has(kinds, kind); }))
     refusals.add("nemesis", "kinds",
-                 fmt::format("needs a list of only {}", fmt::join(kFaults, ", ")));
+                 fmt::format("needs a list of only {}", fmt::join(kinds, ", ")));
 }
 
 }  // namespace
 
 Status check_limits(const sim::Scenario& scenario, std::string_view file) {
-  Refusals refusals(sim::rewrite_scenario(scenario), file);
+  Refusals refusals(scenario, file);
   refuse_settings(scenario, refusals);
   refuse_steps(scenario, refusals);
   for (std::size_t i = 0; i < scenario.expectations.size(); ++i) {
     constexpr std::string_view kKeys[] = {"that", "eventually", "always", "never"};
     const sim::Expectation& expect = scenario.expectations[i];
-    if (const auto why = why_not_judged(expect.that))
+    std::optional<std::string> why = why_not_judged(expect.that);
+    if (!why && expect.kind >= sim::Expectation::Kind::kAlways &&
+        compares_moving_values(expect.that))
+      why =
+          "samples the nodes at different moments, so it cannot compare their terms or logs at "
+          "all times. Use `within`, or [final]";
+    if (why)
       refusals.add(fmt::format("expect[{}]", i), kKeys[std::to_underlying(expect.kind)], *why);
   }
   if (const auto why = scenario.at_end.that.and_then(why_not_judged))

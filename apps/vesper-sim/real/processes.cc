@@ -62,6 +62,7 @@ void Processes::become_node(NodeId node, pid_t parent) const {
   if (::getppid() != parent || ::chdir(setup_.folder.c_str()) != 0) ::_exit(EXIT_FAILURE);
   ::setpgid(0, 0);  // a node that Ctrl-C reached would look as if it had stopped by itself
   const int log = ::open(file_of(node, ".log").c_str(), O_WRONLY | O_CREAT | O_APPEND, 0600);
+  ::dup2(setup_.standard_input, STDIN_FILENO);
   ::dup2(log, STDOUT_FILENO);
   ::dup2(log, STDERR_FILENO);
   ::closefrom(STDERR_FILENO + 1);
@@ -112,7 +113,9 @@ std::optional<int> Processes::poll_end(NodeId node) {
 std::string Processes::log_end(NodeId node) const {
   std::ifstream log(file_of(node, ".log"));
   std::string last = "nothing";
-  for (std::string line; std::getline(log, line);) last = line.empty() ? last : line;
+  for (std::string line; std::getline(log, line);) {
+    if (!line.empty() && !line.starts_with("See vesperd --help")) last = line;
+  }
   return "Its log ends with: " + escape_unprintable(last);
 }
 

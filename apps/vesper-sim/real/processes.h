@@ -17,6 +17,7 @@ struct ProcessSetup {
   std::string program;
   std::filesystem::path folder;  // absolute, empty, and only for this run
   std::vector<std::string> options;
+  int standard_input = -1;  // a descriptor that stays open as long as any node lives
 };
 
 class Processes {

@@ -8,7 +8,6 @@
 
 #include "apps/vesper-sim/real/sampled_keys.h"
 #include "apps/vesper-sim/watch.h"
-#include "net/json/json.h"
 #include "sim/check/liveness/reach.h"
 #include "sim/check/meanings.h"
 #include "sim/faults/quorum_guard.h"
@@ -68,8 +67,10 @@ class RealRun final : public sim::Run {
     result_.marks.hit("checked: election", real_.elections());
     // A broken history matters more than a line of the scenario, and may be the cause.
     const bool is_of_line = result_.line != 0 || result_.violation == "progress";
-    if (is_of_line)
-      replace_failure(history_.judge_order().or_else([this] { return busy_machine(); }));
+    if (is_of_line) {
+      const std::optional<sim::Violation> order = history_.judge_order();
+      replace_failure(order && order->invariant != kUndecided ? order : busy_machine());
+    }
     if (real_.problem().empty()) result_.explanation += machine_line();
     return {result_, real_.origin()};
   }
@@ -103,10 +104,10 @@ class RealRun final : public sim::Run {
     result_.line = 0;
   }
 
-  // A scenario's lines assume a machine without stalls. While this process waits for a CPU, not even
-  // a heartbeat passes between the nodes.
+  // A scenario's lines assume a machine without stalls. While this process waits for a CPU, not
+  // even a heartbeat passes between the nodes.
   std::optional<sim::Violation> busy_machine() const {
-    const Duration stall = std::max(real_.pace().longest_lag, real_.pace().longest_disk_wait);
+    const Duration stall = std::max(longest_stall(), real_.pace().longest_disk_wait);
     const bool has_deadline_of_scenario = result_.line != 0;
     if (stall < (has_deadline_of_scenario ? scenario_.cluster.heartbeat_interval.value()
                                           : scenario_.cluster.election_timeout_min.value()) /
@@ -119,13 +120,17 @@ class RealRun final : public sim::Run {
                               sim::rounded_time(stall), result_.detail)};
   }
 
+  Duration longest_stall() const {
+    return std::max(real_.pace().longest_lag, real_.pace().longest_silence);
+  }
+
   std::string machine_line() const {
     const RealWorld::Pace& pace = real_.pace();
     return fmt::format(
         "machine: median fsync {} (simulated: {}), longest wait for the disk {}, "
-        "longest wait for a CPU {}\n",
+        "longest stall of a process {}\n",
         sim::rounded_time(pace.sync_median), sim::rounded_time(sim::mean_of(scenario_.disk.sync)),
-        sim::rounded_time(pace.longest_disk_wait), sim::rounded_time(pace.longest_lag));
+        sim::rounded_time(pace.longest_disk_wait), sim::rounded_time(longest_stall()));
   }
 
   // --- The end ---
@@ -152,16 +157,23 @@ class RealRun final : public sim::Run {
     script_.stop_crashing();
     crowd_.set_rate({});
     crowd_.end_losses();
-    renew_deadline();
-    go_on_until([this] { return crowd_.open() == 0; });
+    await_clients();
     if (scenario_.at_end.progress) judge_progress();
-    if (failed() || !pass_time(kSampleInterval * 2)) return fail_for_time();
+    renew_deadline();
+    if (!pass_time(kSampleInterval * 2)) return;
     judge_final_condition();
     if (failed()) return;
-    remark_on_final();
+    remark_on_final_condition();
     sim::Stage stage{.world = world_, .crowd = crowd_};
     sim::actions::Calm().run(stage);
     judge_stores();
+  }
+
+  // A client of a node that is paused or cut off may wait much longer.
+  void await_clients() {
+    renew_deadline();
+    const Instant end = world_.now() + scenario_.cluster.request_timeout.value() * 2;
+    go_on_until([&] { return crowd_.open() == 0 || world_.now() >= end; });
   }
 
   void fail_for_time() {
@@ -185,8 +197,8 @@ class RealRun final : public sim::Run {
       if (const std::optional<NodeId> leader = world_.leader()) {
         crowd_.probe(*leader, sim::OperationKind::kPut, sim::kProbeKey, std::to_string(tries),
                      scenario_.cluster.request_timeout.value() * 2);
+        go_on_until([this, with_probe = crowd_.open()] { return crowd_.open() < with_probe; });
       }
-      go_on_until([this] { return crowd_.open() == 0; });
       if (!pass_time(kSampleInterval * 2)) return fail_for_time();
     }
     if (!go_on_until([&] { return std::ranges::all_of(nodes_, has_caught_up); })) fail_for_time();
@@ -238,27 +250,25 @@ class RealRun final : public sim::Run {
                   "quorum, so nobody can tell whether a write is lost");
     }
     renew_deadline();
-    const Instant from = world_.now();
+    Instant from;
     std::optional<KeyPage> store;
     while (!store && pass_time(kSampleInterval)) {
       // A graceful stop may end only now.
       for (const NodeId node : members) world_.restart(node);
+      from = world_.now();
       store = read_common_store(members);
     }
     if (!store) return fail_for_time();
-    history_.add_final_reads(*store, from, world_.now());
-    if (const auto violation = history_.judge_versions(*store)) return fail(*violation);
+    ClientHistory::Values held = history_.add_final_reads(*store, from, world_.now());
+    if (const auto violation = history_.judge_versions(*store, from)) return fail(*violation);
     if (const auto violation = history_.judge_order()) return fail(*violation);
-    for (const auto& [key, value] : scenario_.at_end.values) judge_value(*store, key, value);
-  }
-
-  void judge_value(const KeyPage& store, const std::string& key, const std::string& wanted) {
-    std::string held = store.keys.contains(key) ? store.keys.at(key).value : "nothing";
-    std::string as_string;
-    net::append_json_string(held, as_string);
-    if (store.keys.contains(key) && (held == wanted || as_string == canonical_json(wanted))) return;
-    fail("final", fmt::format("the members hold {} for {:?}, not {}", held, key, wanted), {},
-         scenario_.at_end.line);
+    for (const auto& [key, wanted] : scenario_.at_end.values) {
+      if (held[key] == canonical_json(wanted)) continue;
+      fail("final",
+           fmt::format("the members hold {} for {:?}, not {}", held[key].value_or("nothing"), key,
+                       wanted),
+           {}, scenario_.at_end.line);
+    }
   }
 
   RealWorld& real_ = static_cast<RealWorld&>(world_);

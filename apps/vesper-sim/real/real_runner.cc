@@ -1,11 +1,11 @@
 #include "apps/vesper-sim/real/real_runner.h"
 
+#include <fcntl.h>
 #include <fmt/format.h>
-#include <sys/prctl.h>
 #include <sys/resource.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
+#include <csignal>
 #include <cstring>
 
 #include "apps/vesper-sim/files.h"
@@ -37,14 +37,21 @@ fs::path make_folder(const fs::path& parent, const std::string& prefix) {
   return ::mkdtemp(path.data()) == nullptr ? fs::path() : fs::path(path);
 }
 
+// Moves the files of a run to a new folder in `parent`. Returns a line that says where they are.
+std::string keep(const fs::path& folder, const fs::path& parent, std::uint64_t seed) {
+  const fs::path kept = make_folder(parent, fmt::format("vesper-seed-{}-", seed));
+  if (kept.empty() || ::rename(folder.c_str(), kept.c_str()) != 0)
+    return fmt::format("kept: nothing, because {}: {}\n", parent.string(), strerror(errno));
+  return fmt::format("kept: {} has the logs, the recordings, history.jsonl and picture.html\n",
+                     shell_word(kept.string()));
+}
+
 }  // namespace
 
-Status check_for_real_run(const sim::Scenario& varied, const std::string& name,
-                          const Variation& variation) {
+Status check_for_real_run(const sim::Scenario& varied, const std::string& name) {
   if (name.empty())
     return invalid("--real needs a scenario, because a random one has faults of disks and clocks");
-  const std::string file = fs::path(file_of_scenario(name)).lexically_normal();
-  return real::check_limits(varied, file + (variation.settings.empty() ? "" : " with --set"));
+  return real::check_limits(varied, fs::path(file_of_scenario(name)).lexically_normal().string());
 }
 
 std::string real_verdict_lines() {
@@ -72,8 +79,8 @@ Result<std::shared_ptr<const RealRunner>> RealRunner::make(bool is_wanted) {
                                              "TMPDIR to a folder that you can write to",
                                              error ? error.message() : strerror(errno))};
   }
-  // The nodes of a child that was killed become this process's children, so it can wait for them.
-  ::prctl(PR_SET_CHILD_SUBREAPER, 1);
+  // A terminal that closes ends the command as an interrupt does, so that the folder is deleted.
+  if (::signal(SIGHUP, [](int) { ::raise(SIGTERM); }) == SIG_IGN) ::signal(SIGHUP, SIG_IGN);
   rlimit files{};
   ::getrlimit(RLIMIT_NOFILE, &files);
   files.rlim_cur = files.rlim_max;
@@ -81,9 +88,16 @@ Result<std::shared_ptr<const RealRunner>> RealRunner::make(bool is_wanted) {
   return std::shared_ptr<const RealRunner>(new RealRunner(program, folder));
 }
 
+RealRunner::RealRunner(std::string program, fs::path folder)
+    : program_(std::move(program)), folder_(std::move(folder)) {
+  VESPER_CHECK(::pipe2(life_sign_.data(), O_CLOEXEC) == 0);
+}
+
 RealRunner::~RealRunner() {
-  while (::wait(nullptr) > 0 || errno == EINTR) {
+  ::close(life_sign_[1]);
+  for (char byte = 0; ::read(life_sign_[0], &byte, 1) < 0 && errno == EINTR;) {
   }
+  ::close(life_sign_[0]);
   std::error_code ignored;
   fs::remove_all(folder_, ignored);
 }
@@ -103,26 +117,25 @@ sim::RunResult RealRunner::run(const sim::Scenario& scenario, sim::RunOptions op
   options.observers.add(tape);
   options.tells_story = true;
   auto [result, origin] =
-      real::play(chosen, options, {program_, folder, real::options_for(chosen.cluster)}, history);
+      real::play(chosen, options,
+                 {program_, folder, real::options_for(chosen.cluster), life_sign_[1]}, history);
   result.passed = result.violation.empty();
 
-  const Surroundings around{chosen, result, origin, std::move(tape.told)};
-  const std::vector<std::string> recordings = real::recordings_in(folder);
-  if (picture != nullptr)
-    picture->is_written = write_picture_of_real_run(recordings, around, picture->file, nullptr);
-  std::error_code ignored;
-  const fs::path kept = result.passed ? fs::path()
-                                      : make_folder(folder_.parent_path(),
-                                                    fmt::format("vesper-seed-{}-", result.seed));
-  if (!kept.empty()) {
+  const std::string page = folder / "picture.html";
+  const bool is_drawn =
+      (picture != nullptr || !result.passed) &&
+      write_picture_of_real_run(real::recordings_in(folder),
+                                {chosen, result, origin, std::move(tape.told)}, page);
+  if (picture != nullptr && is_drawn) {
+    const Result<std::string> text = read_file(page);
+    picture->is_written = text.ok() && write_file(picture->file, text.value());
+  }
+  if (!result.passed) {
     write_scenario(folder / "scenario.toml", chosen);
     write_file(folder / "history.jsonl", sim::history_text(history.history()));
-    write_picture_of_real_run(recordings, around, folder / "picture.html", nullptr);
-    fs::rename(folder, kept, ignored);
-    result.explanation +=
-        fmt::format("kept: {} has the logs, the recordings, history.jsonl and picture.html\n",
-                    shell_word(kept.string()));
+    result.explanation += keep(folder, folder_.parent_path(), result.seed);
   }
+  std::error_code ignored;
   fs::remove_all(folder, ignored);
   return result;
 }

@@ -2,19 +2,18 @@
 // run() in a child process (watch.h). The nodes of a run die with that child.
 #pragma once
 
+#include <array>
 #include <filesystem>
 #include <memory>
 #include <string>
 
-#include "apps/vesper-sim/variation.h"
 #include "core/base/json_object.h"
 #include "sim/run/runner.h"
 
 namespace vesper::app {
 
 // As real::check_limits. `name` is the scenario's name as the user has given it.
-Status check_for_real_run(const sim::Scenario& varied, const std::string& name,
-                          const Variation& variation);
+Status check_for_real_run(const sim::Scenario& varied, const std::string& name);
 // What a verdict of a real run covers, as lines.
 std::string real_verdict_lines();
 // The same as the member "real".
@@ -41,11 +40,12 @@ class RealRunner {
                      WantedPicture* picture = nullptr) const;
 
  private:
-  RealRunner(std::string program, std::filesystem::path folder)
-      : program_(std::move(program)), folder_(std::move(folder)) {}
+  RealRunner(std::string program, std::filesystem::path folder);
 
   const std::string program_;
   const std::filesystem::path folder_;
+  // A pipe. Each node holds its writing end, also after the child that started the node was killed.
+  std::array<int, 2> life_sign_{};
 };
 
 }  // namespace vesper::app

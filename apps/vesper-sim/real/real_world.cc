@@ -8,12 +8,17 @@
 #include <utility>
 
 #include "sim/check/liveness/reach.h"
+#include "sim/scenario/text.h"
 
 namespace vesper::app::real {
 
 namespace {
 
 using FaultKind = sim::ProcessFault::Kind;
+
+constexpr Duration kServeInterval = Duration::microseconds(500);
+// A longer lag than this, and than the shortest election timeout, distorts the scenario.
+constexpr Duration kLagAllowed = Duration::milliseconds(300);
 
 // Empty nodes first listen for an older cluster, for a few election timeouts.
 Duration time_to_form(const sim::WorldConfig& config) {
@@ -31,6 +36,10 @@ RealWorld::RealWorld(sim::WorldConfig world_config, sim::Observers world_observe
 
 std::string RealWorld::problem() const {
   if (!sockets_.problem().empty()) return sockets_.problem();
+  if (pace_.longest_lag > std::max(kLagAllowed, config().node.raft.election_timeout_min)) {
+    return fmt::format("this machine was too busy, and the run fell {} behind the scenario's times",
+                       sim::rounded_time(pace_.longest_lag));
+  }
   return processes_.problem().empty() ? failed_start_ : processes_.problem();
 }
 
@@ -41,17 +50,18 @@ void RealWorld::serve_until(Instant reading) {
 }
 
 bool RealWorld::take_input(Instant next) {
+  const Instant due = origin_ + (next - Instant());
   const std::uint64_t ended = calls_.ended();
-  while (calls_.ended() == ended) {
-    serve_until(origin_ + (next - Instant()));
-    // Due events come first, so that no answer gets an earlier time than its true one.
-    const Instant present = Instant() + (read_clock() - origin_);
-    pace_.longest_lag = std::max(pace_.longest_lag, present - next);
-    if (present >= next) return false;
-    advance_to(present);
+  Instant reading = read_clock();
+  // Events that are due go first, but must not keep the sockets waiting for long.
+  while (calls_.ended() == ended && (reading < due || reading - served_at_ > kServeInterval)) {
+    serve_until(due);
+    reading = served_at_ = read_clock();
+    advance_to(std::clamp(Instant() + (reading - origin_), now(), next));
     sockets_.serve();
   }
-  return true;
+  pace_.longest_lag = std::max(pace_.longest_lag, reading - due);
+  return calls_.ended() != ended;
 }
 
 // --- Processes ---
@@ -110,6 +120,7 @@ void RealWorld::forget_process(NodeId node) {
 }
 
 void RealWorld::crash(NodeId node, std::optional<sim::CrashLoss> loss) {
+  look_for_end(node);
   processes_.signal(node, SIGKILL);
   forget_process(node);
   World::crash(node, loss);
@@ -123,6 +134,7 @@ void RealWorld::restart(NodeId node, FaultKind kind) {
 
 void RealWorld::pause(NodeId node) {
   if (is_up(node)) processes_.signal(node, SIGSTOP);
+  known_[node.value()].asked_at.reset();
   World::pause(node);
 }
 
@@ -187,7 +199,14 @@ void RealWorld::ask_for_views() {
   };
   for (const NodeId node : nodes_) {
     Known& known = known_[node.value()];
-    if (!is_up(node) || has_stopped(node) || calls_.is_open(known.status_call)) continue;
+    if (!is_up(node) || has_stopped(node)) continue;
+    if (calls_.is_open(known.status_call)) {
+      if (known.asked_at)
+        pace_.longest_silence = std::max(pace_.longest_silence, now() - *known.asked_at);
+      continue;
+    }
+    const bool should_answer = known.has_answered && !is_paused(node) && !is_terminating(node);
+    known.asked_at = should_answer ? std::optional(now()) : std::nullopt;
     known.status_call =
         calls_.begin(node, {.target = "/status"}, [=, this, &known](const HttpOutcome& outcome) {
           known.sampled = sample_in(outcome);

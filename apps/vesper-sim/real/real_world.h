@@ -34,7 +34,8 @@ class RealWorld final : public sim::World {
   std::size_t elections() const { return led_terms_.size(); }
   // How fast the machine has been.
   struct Pace {
-    Duration longest_lag;  // of an event, because this process had no CPU or too much work
+    Duration longest_lag;      // of an event, because this process had no CPU or too much work
+    Duration longest_silence;  // of a running node that was asked for its state
     Duration longest_disk_wait;
     Duration sync_median;  // in the last minute, at the leader
   };
@@ -66,6 +67,7 @@ class RealWorld final : public sim::World {
     node::NodeView view;
     std::optional<Sample> sampled;  // waits for the other samples of its round
     std::uint64_t status_call = 0;
+    std::optional<Instant> asked_at;  // none: the node has a reason not to answer that call
     bool has_answered = false;
   };
 
@@ -92,6 +94,7 @@ class RealWorld final : public sim::World {
   std::map<RequestId, std::uint64_t> requests_;  // of clients, and their calls
   std::set<Term> led_terms_;
   Instant origin_;
+  Instant served_at_;  // a reading of the clock
   Pace pace_;
   std::optional<sim::Violation> violation_;
   std::string failed_start_;

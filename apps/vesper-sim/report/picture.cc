@@ -144,8 +144,7 @@ bool write_picture_of_replay(std::span<const ByteView> recordings, const std::st
 }
 
 bool write_picture_of_real_run(const std::vector<std::string>& recordings,
-                               const Surroundings& around, const std::string& file,
-                               std::FILE* notes) {
+                               const Surroundings& around, const std::string& file) {
   const sim::ReplayOptions options{.program = kVesperVersion};
   std::vector<ByteView> files;
   for (const std::string& name : recordings) {
@@ -153,12 +152,10 @@ bool write_picture_of_real_run(const std::vector<std::string>& recordings,
     if (mapped.ok()) files.push_back(mapped.value().bytes());
     const auto replayed = mapped.ok() ? sim::replay(files.back(), options) : mapped.error();
     const std::string flaw = flaw_of(replayed);
-    if (notes != nullptr && !flaw.empty())
-      fmt::print(notes, "the picture lacks all or a part of {}: {}\n", name, flaw);
+    if (!flaw.empty())
+      fmt::print(stderr, "the picture lacks all or a part of {}: {}\n", name, flaw);
   }
-  if (!write_json(file, sim::picture_of_real_run(files, options, around))) return false;
-  if (notes != nullptr) fmt::print(notes, "picture: {}\n", file);
-  return true;
+  return write_json(file, sim::picture_of_real_run(files, options, around));
 }
 
 std::string flaw_of(const Result<sim::Replayed>& replayed) {

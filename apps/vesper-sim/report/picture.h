@@ -33,10 +33,9 @@ bool write_picture_of_replay(std::span<const ByteView> recordings, const std::st
 
 using sim::Surroundings;
 // The same for a run on real processes. `recordings`: the files of all lives of all nodes. The
-// picture leaves out a file that is missing or unusable, and `notes` says so.
+// picture leaves out a file that is missing or unusable, and says so on standard error.
 bool write_picture_of_real_run(const std::vector<std::string>& recordings,
-                               const Surroundings& around, const std::string& file,
-                               std::FILE* notes);
+                               const Surroundings& around, const std::string& file);
 // Why the picture lacks all or a part of this recording; empty if the replay has passed.
 std::string flaw_of(const Result<sim::Replayed>& replayed);
 

@@ -376,10 +376,11 @@ std::string HuntReport::last_line(double wall) const {
     for (const std::size_t run : undecided_runs_) json.element(plan_.seed_of(run));
     json.end().add("interrupted", !interruption_.empty());
     json.add("events", events_).add("events_per_second", with_decimals(rate, 0));
-    json.add("simulated_mean", with_decimals(simulated, 1));
+    json.add(plan_.real() != nullptr ? "real_mean" : "simulated_mean", with_decimals(simulated, 1));
     json.add("faults_mean", with_decimals(faults, 1));
     json.add("operations_mean", with_decimals(operations, 1));
-    json.add("wall", with_decimals(wall, 1)).add("hash", hash_digits(hash_));
+    json.add("wall", with_decimals(wall, 1));
+    if (plan_.real() == nullptr) json.add("hash", hash_digits(hash_));
     add_details(json);
     return replace_invalid_utf8(json.finish());
   }
