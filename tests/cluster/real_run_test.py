@@ -220,7 +220,7 @@ step = [
 ]
 expect = [
   { never = "key(b) exists" },
-  { after = "cut", eventually = "old.leader == leader and leader != old and old.term > old.term at cut" },
+  { after = "cut", eventually = "old.leader == leader and leader != old and leader.term > leader.term at cut" },
 ]
 final = { value = { "a/1" = "7", "a/2" = '"\\u00e9\\/"' } }
 """
