@@ -308,6 +308,7 @@ std::vector<std::string> options_for(const sim::ClusterSpec& cluster) {
   };
   const bool has_call_timeout = cluster.call_timeout.value() != Duration();
   std::vector<std::string> options{
+      fmt::format("--segment-size={}B", cluster.segment_bytes.value()),
       fmt::format("--election-timeout-min={}", in_ms(cluster.election_timeout_min)),
       fmt::format("--election-timeout-max={}", in_ms(cluster.election_timeout_max)),
       fmt::format("--heartbeat={}", in_ms(cluster.heartbeat_interval)),

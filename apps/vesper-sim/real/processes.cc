@@ -21,6 +21,7 @@ namespace vesper::app::real {
 namespace {
 
 constexpr const char* kIpList = "ip_list.txt";
+constexpr unsigned long kUsualTimerSlack = 50'000;  // in nanoseconds
 
 // The user's other variables could give a node another cluster's secret, or a supervisor's socket.
 std::vector<std::string> variables_for_node(const std::filesystem::path& folder) {
@@ -60,6 +61,7 @@ std::filesystem::path Processes::file_of(NodeId node, const char* extension) con
 void Processes::become_node(NodeId node, pid_t parent) const {
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);
   if (::getppid() != parent || ::chdir(setup_.folder.c_str()) != 0) ::_exit(EXIT_FAILURE);
+  ::prctl(PR_SET_TIMERSLACK, kUsualTimerSlack);
   ::setpgid(0, 0);  // a node that Ctrl-C reached would look as if it had stopped by itself
   const int log = ::open(file_of(node, ".log").c_str(), O_WRONLY | O_CREAT | O_APPEND, 0600);
   ::dup2(setup_.standard_input, STDIN_FILENO);

@@ -91,7 +91,8 @@ class RealRun final : public sim::Run {
                                            view.last.value(), view.applied.value()));
     }
     return fmt::format("{}nodes: {}\n{}", id == kUndecided ? "" : sim::rule_line(id),
-                       fmt::join(states, "; "), explainer_.explain_faults(world_));
+                       fmt::join(states, "; "),
+                       faults_line_.value_or(explainer_.explain_faults(world_)));
   }
 
   void replace_failure(const std::optional<sim::Violation>& violation) {
@@ -164,6 +165,7 @@ class RealRun final : public sim::Run {
     judge_final_condition();
     if (failed()) return;
     remark_on_final_condition();
+    faults_line_ = explainer_.explain_faults(world_);
     sim::Stage stage{.world = world_, .crowd = crowd_};
     sim::actions::Calm().run(stage);
     judge_stores();
@@ -276,6 +278,7 @@ class RealRun final : public sim::Run {
   ClientHistory& history_;
   SampledKeys keys_{scenario_, real_};
   Instant deadline_;
+  std::optional<std::string> faults_line_;  // from before the final checks have ended the faults
 };
 
 }  // namespace

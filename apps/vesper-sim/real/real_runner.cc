@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -81,6 +82,7 @@ Result<std::shared_ptr<const RealRunner>> RealRunner::make(bool is_wanted) {
   }
   // A terminal that closes ends the command as an interrupt does, so that the folder is deleted.
   if (::signal(SIGHUP, [](int) { ::raise(SIGTERM); }) == SIG_IGN) ::signal(SIGHUP, SIG_IGN);
+  ::prctl(PR_SET_TIMERSLACK, 1);  // by default, each delay of a link would be 50 us longer
   rlimit files{};
   ::getrlimit(RLIMIT_NOFILE, &files);
   files.rlim_cur = files.rlim_max;
