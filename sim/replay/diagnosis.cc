@@ -31,11 +31,19 @@ void note_unknown_frame(Diagnosis::Node& sender, const FrameEnd& frame) {
   }
 }
 
+bool is_stalled(const Survey& life, Instant at) {
+  return std::ranges::any_of(life.stalls, [&](std::size_t step) {
+    return life.steps[step] <= at && at < life.steps[step + 1];
+  });
+}
+
 std::optional<Loss> loss_of(const FrameEnd& frame, const Diagnosis& found) {
   const Diagnosis::Node& receiver = found.nodes.at(frame.peer);
   const Survey* const life = life_at(receiver, frame.at());
   if (life == nullptr)
     return receiver.begins_unrecorded ? std::nullopt : std::optional(Loss::kNotRunning);
+  // A sender gives up its connection to a node that does not answer, so the link is not to blame.
+  if (is_stalled(*life, frame.at())) return Loss::kNotRunning;
   if (frame.at() + life->patience() < life->end) return Loss::kDropped;
   const bool may_run = life->is_heard_later ||
                        (life == receiver.lives.back() && life->end + life->patience() > found.end);

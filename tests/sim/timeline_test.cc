@@ -171,6 +171,21 @@ TEST_CASE("a stalled leader, and its successor that is cut off, appear at their 
   CHECK(page.fates[FrameStep::Kind::kDropped] > 20);
 }
 
+TEST_CASE("frames that a stalled node never gets show no cut link") {
+  Cluster cluster(recorded_cluster::kRoom, with_clocks(kBadClocks));
+  cluster.run(2000);
+  const std::uint32_t node = cluster.paused = cluster.cut_off = (cluster.leader() + 1) % kNodes;
+  cluster.run(3000);
+  cluster.paused = cluster.cut_off = kNodes;
+  cluster.run(1000);
+
+  Page page(json_of(cluster.files()));
+
+  CHECK(is_near(page.time_of(fmt::format("stall n{} for ", node)), 2 * kSecond));
+  CHECK(page.time_of("cut") == -1);
+  CHECK(page.fates[FrameStep::Kind::kNotRunning] > 20);
+}
+
 TEST_CASE("frames that arrive late at a running node show a clogged link") {
   Cluster cluster(recorded_cluster::kRoom, with_clocks(kBadClocks));
   cluster.run(2000);
