@@ -34,9 +34,9 @@ constexpr Meaning kMeanings[] = {
      "Simulated time must always pass. One event did not end, or events made new ones without end, "
      "which is a bug in vesper or its simulator."},
     {Area::kProcess, "undecided",
-     "A run must have enough memory, and `vesper-sim check` must finish its search for an order of "
-     "the operations. A run with `--real` needs nodes that start, and enough CPU. Otherwise there "
-     "is no verdict, and nothing is known to be wrong."},
+     "A run must have enough memory, a real run needs nodes that start and a machine that does not "
+     "stall, and `vesper-sim check` must finish its search for an order of the operations. "
+     "Otherwise there is no verdict, and nothing is known to be wrong."},
     {Area::kLiveness, "progress",
      "A healthy quorum must elect a leader and serve puts and gets, in time unless a member is "
      "sick, and in the end bring its members to the same state. The cluster was unavailable, and "

@@ -146,6 +146,8 @@ void Player::end_life() {
       (life().has_exited || !life().is_heard_later)) {
     tell_fault(life().has_exited ? ProcessFault::Kind::kExited : ProcessFault::Kind::kCrashed);
     drawing_.picture.on_crash(now_, node_);
+    for (const auto& [request, operation] : operations_)
+      tell<&WorldObserver::on_answer>(operation, node::Answer(node::Unknown{}));
   }
   if (life().is_heard_later) drawing_.picture.on_unrecorded(now_, node_);
   operations_.clear();
