@@ -38,7 +38,10 @@ struct FaultMarks {
     if (!is_harmless) count(row_of(fault.kind), {fault.from, fault.to});
   }
   void operator()(const NetworkFault& fault) { count(row_of(fault.kind), {}); }
-  void operator()(const ProcessFault& fault) { count(row_of(fault.kind), {fault.node}); }
+  void operator()(const ProcessFault& fault) {
+    if (fault.kind == ProcessFault::Kind::kCrashed) marks.hit("crash");
+    count(row_of(fault.kind), {fault.node});
+  }
   void operator()(const DiskFault& fault) { count(row_of(fault.kind), {fault.node}); }
   void operator()(const DiskFilled& fault) { strike(fault.node, Strike::kDiskFull); }
   void operator()(const DiskRefuses& fault) { strike(fault.node, Strike::kDiskError); }
@@ -134,7 +137,6 @@ void Marker::on_opened(Instant, const node::Node& node) {
 }
 
 void Marker::on_crash(Instant, NodeId node) {
-  marks_.hit("crash");
   seen(node).is_up = false;
   if (std::ranges::none_of(seen_, &Seen::is_up)) marks_.hit("all nodes down");
 }
