@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/prctl.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -43,7 +44,7 @@ std::vector<char*> pointers_to(std::vector<std::string>& words) {
 }  // namespace
 
 Processes::Processes(ProcessSetup setup, const std::vector<std::uint16_t>& ports)
-    : setup_(std::move(setup)), pids_(ports.size()) {
+    : setup_(std::move(setup)), pids_(ports.size()), killed_(ports.size()) {
   std::ofstream list(setup_.folder / kIpList);
   for (const std::uint16_t port : ports) list << address_at(port) << '\n';
   if (!list.flush()) problem_ = fmt::format("cannot write to {}", setup_.folder.string());
@@ -68,6 +69,12 @@ void Processes::become_node(NodeId node, pid_t parent) const {
   ::dup2(log, STDOUT_FILENO);
   ::dup2(log, STDERR_FILENO);
   ::closefrom(STDERR_FILENO + 1);
+  // The child waits for the node's port and directory, because the parent must go on as the proxy.
+  for (const pid_t earlier : killed_[node.value()]) {
+    const net::FileDescriptor process(static_cast<int>(::syscall(SYS_pidfd_open, earlier, 0)));
+    pollfd end{.fd = process.get(), .events = POLLIN};
+    if (process.is_open()) ::poll(&end, 1, -1);
+  }
   const std::string name = name_of(node);
   std::vector<std::string> words{"vesperd", std::to_string(node.value()), kIpList};
   words.append_range(std::vector<std::string>{"--bind", kNodeHost, "--data-dir", name + ".data",
@@ -80,7 +87,7 @@ void Processes::become_node(NodeId node, pid_t parent) const {
 }
 
 void Processes::start(NodeId node) {
-  await_end(node);
+  if (pids_[node.value()] != 0) killed_[node.value()].push_back(pids_[node.value()]);
   const pid_t parent = ::getpid();
   const pid_t pid = ::fork();
   if (pid == 0) become_node(node, parent);
@@ -93,8 +100,11 @@ void Processes::signal(NodeId node, int number) {
 }
 
 void Processes::await_end(NodeId node) {
-  const pid_t pid = std::exchange(pids_[node.value()], 0);
-  while (pid != 0 && ::waitpid(pid, nullptr, 0) < 0 && errno == EINTR) {
+  std::vector<pid_t> all = std::exchange(killed_[node.value()], {});
+  all.push_back(std::exchange(pids_[node.value()], 0));
+  for (const pid_t pid : all) {
+    while (pid != 0 && ::waitpid(pid, nullptr, 0) < 0 && errno == EINTR) {
+    }
   }
 }
 
@@ -105,6 +115,8 @@ void Processes::wipe(NodeId node, bool keeps_running) {
 }
 
 std::optional<int> Processes::poll_end(NodeId node) {
+  std::erase_if(killed_[node.value()],
+                [](pid_t earlier) { return ::waitpid(earlier, nullptr, WNOHANG) == earlier; });
   pid_t& pid = pids_[node.value()];
   int status = 0;
   if (pid == 0 || ::waitpid(pid, &status, WNOHANG) != pid) return std::nullopt;

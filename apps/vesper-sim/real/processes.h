@@ -50,6 +50,8 @@ class Processes {
 
   const ProcessSetup setup_;
   std::vector<pid_t> pids_;  // by node; 0: no process is left to wait for
+  // By node: earlier processes that have got SIGKILL. One that is in an fsync ends only after that.
+  std::vector<std::vector<pid_t>> killed_;
   std::string problem_;
 };
 
