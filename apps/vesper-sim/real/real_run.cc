@@ -109,7 +109,8 @@ class RealRun final : public sim::Run {
   // even a heartbeat passes between the nodes.
   std::optional<sim::Violation> busy_machine() const {
     const Duration stall = std::max(longest_stall(), real_.pace().longest_disk_wait);
-    const bool has_deadline_of_scenario = result_.line != 0;
+    // A step and the final probe get many election timeouts, which a short stall cannot use up.
+    const bool has_deadline_of_scenario = result_.line != 0 && result_.violation != "step";
     if (stall < (has_deadline_of_scenario ? scenario_.cluster.heartbeat_interval.value()
                                           : scenario_.cluster.election_timeout_min.value()) /
                     2)
