@@ -136,17 +136,12 @@ bool World::is_marked(NodeId node) const {
 
 bool World::has_yielded_address(NodeId node) const {
   const Machine& machine = machine_of(node);
-  if (!disasters.newest || machine.volume.cluster == disasters.newest) return false;
-  // The marker comes from an earlier exit, which the checkers have judged. A start must respect the
-  // marker even if the address is free again.
-  if (is_up(node) && machine.real_node().raft() == nullptr &&
-      machine.disk.has_file(storage::kSecondClusterFile))
-    return true;
   const auto has_its_urls = [&](const auto& other) {
     return other.get() != &machine && other->command &&
            other->command->peer_urls == urls_of(machine.id);
   };
-  return std::ranges::any_of(machines, has_its_urls);
+  return machine.disk.has_file(storage::kSecondClusterFile) && disasters.newest &&
+         machine.volume.cluster != disasters.newest && std::ranges::any_of(machines, has_its_urls);
 }
 
 bool World::hides_member(NodeId node) const {

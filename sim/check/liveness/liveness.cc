@@ -114,10 +114,6 @@ void Liveness::survey(const World& world) {
   next_survey_ = world.now() + election_deadline() / 4;
   judge_stops(world);
   groups_ = world.had_disaster() ? timeline_groups_.groups() : std::vector{whole_cluster(world)};
-  std::erase_if(groups_, [&](const Group& each) {
-    return world.had_disaster() && !leader_of(world, each) &&
-           timeline_groups_.has_unreachable_leader(each);
-  });
   for (const NodeId node : all_machines(config_)) progress_.allow(longest_request(world, node));
 
   const Instant fault_at = world.last_fault_at();

@@ -79,11 +79,6 @@ std::vector<Group> TimelineGroups::groups() const {
   return all;
 }
 
-bool TimelineGroups::has_unreachable_leader(const Group& group) const {
-  const auto timeline = timelines_.directory_of(group.nodes.front())->timeline;
-  return timeline && timelines_.is_led_by_namesake(*timeline);
-}
-
 bool TimelineGroups::was_removed(const Directory& directory) const {
   const auto [first, last] = removals_.equal_range(directory.node);
   return std::any_of(first, last, [&](const auto& each) {

@@ -29,9 +29,6 @@ class TimelineGroups final : public Checker {
   explicit TimelineGroups(const TimelineChecker& timelines) : timelines_(timelines) {}
 
   std::vector<Group> groups() const;
-  // Whether a newer cluster has reused the id of the group's leader. The simulated clients cannot
-  // reach such a leader, so the group owes no progress.
-  bool has_unreachable_leader(const Group& group) const;
   // A counter that grows when a node applies the first entry in its data directory, or first hears
   // from another restore. Both events can change groups().
   std::uint64_t version() const { return exposed_.size() + have_applied_.size(); }

@@ -40,17 +40,6 @@ bool TimelineChecker::is_restored_again(ClusterId cluster) const {
   });
 }
 
-bool TimelineChecker::is_led_by_namesake(TimelineId timeline) const {
-  for (NodeId id; id.value() < machines_.size(); id = id.next()) {
-    const Machine& machine = machines_[id.value()];
-    if (machine.process == nullptr || machine.has_stopped || machine.directory == nullptr) continue;
-    if (machine.directory->node != id && machine.directory->timeline == timeline &&
-        machine.process->view().role == node::Role::kLeader)
-      return true;
-  }
-  return false;
-}
-
 TimelineChecker::Directory& TimelineChecker::directory_in(const node::NodeView& view) {
   Directory*& own = machine_of(view).directory;
   if (own != nullptr && own->cluster == view.cluster && own->incarnation == view.incarnation)

@@ -69,8 +69,6 @@ class TimelineChecker final : public Checker {
   const Directory* find(NodeId node, ClusterId cluster, Incarnation incarnation) const;
   // Whether a node was restored more than once with this cluster id.
   bool is_restored_again(ClusterId cluster) const;
-  // Whether a leader of the timeline runs as a namesake (sim/world/world_members.cc).
-  bool is_led_by_namesake(TimelineId timeline) const;
   const Marks& marks() const { return marks_; }
 
   // A node has started with this state.
