@@ -11,8 +11,8 @@
 
 namespace vesper::sim {
 
-// Both return the picture's JSON. The recordings may come in any order. The picture leaves out a
-// recording that cannot be replayed, and the rest of one that differs or is damaged.
+// The two functions below return a picture's JSON. The recordings may come in any order. A picture
+// leaves out a recording that cannot be replayed, and the rest of one that differs or is damaged.
 
 // The clients' operations are the recorded requests, and the faults are a diagnosis (diagnosis.h).
 std::string picture_of_recordings(std::span<const ByteView> recordings, ReplayOptions options,

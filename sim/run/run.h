@@ -38,7 +38,8 @@ class Run : private StepWatcher {
   virtual std::string explain(const std::string& id) {
     return explainer_.explain(id, world_, checks_.calls().leases());
   }
-  // As Driver::take_input.
+  // Called before each event or step, which is due at `next`. May first deliver an input from
+  // outside the simulation, and returns whether it has.
   virtual bool take_input(Instant next) { return driver_ && driver_->take_input(next); }
 
   void start_driver(const RunOptions& options);

@@ -178,8 +178,8 @@ class World : protected WorldImpl {
   bool has_wrong_command(NodeId node) const;
   // Whether the directory at the node's path has a marker of a late mount.
   bool is_marked(NodeId node) const;
-  // Whether the node belongs to a cluster that a disaster has replaced, and the operator has given
-  // its address to another machine, now or before the node wrote the file `second-cluster`.
+  // Whether the node has left a cluster that a disaster has replaced, and the operator has given
+  // the node's address to another machine.
   bool has_yielded_address(NodeId node) const;
   // Whether the directory that the cluster has recorded for the node's machine is on a volume that
   // the machine's path does not show.

@@ -9,7 +9,7 @@ namespace vesper::app::real {
 
 struct Played {
   sim::RunResult result;
-  Instant origin;  // as RealWorld::origin
+  Instant origin;  // the reading of the machine's clock at the run's time 0
 };
 
 // When it returns, no node runs any more. Requires: the scenario is drawn, and has no line that

@@ -12,11 +12,12 @@
 
 namespace vesper::app {
 
-// As real::check_limits. `name` is the scenario's name as the user has given it.
+// Errors: kInvalid, with each line of the scenario that a real run cannot carry out. `name` is the
+// scenario's name as the user has given it.
 Status check_for_real_run(const sim::Scenario& varied, const std::string& name);
-// What a verdict of a real run covers, as lines.
+// Returns the lines "checked:" and "not checked:" of a real run's verdict.
 std::string real_verdict_lines();
-// The same as the member "real".
+// Adds what a real run has checked, and what it has not, as the JSON member "real".
 void add_real_verdict(JsonObject& json);
 
 class RealRunner {

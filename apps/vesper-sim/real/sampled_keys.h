@@ -10,7 +10,7 @@ namespace vesper::app::real {
 
 class SampledKeys final : public sim::KeySource {
  public:
-  // Both must outlive the last event of the world.
+  // The world keeps callbacks into this object, so no event may run after its destruction.
   SampledKeys(const sim::Scenario& scenario, RealWorld& world);
 
   std::vector<kv::KeyValue> find(const std::string& key) const override;

@@ -32,8 +32,8 @@ bool write_picture_of_replay(std::span<const ByteView> recordings, const std::st
                              const std::string& file);
 
 using sim::Surroundings;
-// The same for a run on real processes. `recordings`: the files of all lives of all nodes. The
-// picture leaves out a file that is missing or unusable, and says so on standard error.
+// Writes the picture of a run on real processes. `recordings` are the files of all lives of all
+// nodes. A file that is missing or unusable is left out, and standard error says so.
 bool write_picture_of_real_run(const std::vector<std::string>& recordings,
                                const Surroundings& around, const std::string& file);
 // Why the picture lacks all or a part of this recording; empty if the replay has passed.
